@@ -231,7 +231,10 @@ impl fmt::Display for Event {
                 write!(f, "transfers its leadership to {transferee}")
             }
             Event::TransferAborted { transferee } => {
-                write!(f, "gave up transferring its leadership to {transferee}")
+                write!(
+                    f,
+                    "is no longer transferring its leadership to {transferee}"
+                )
             }
             Event::ForgotLeader { leader } => write!(f, "forgot its leader {leader}"),
         }
@@ -248,7 +251,7 @@ impl fmt::Display for CampaignRefusal {
             CampaignRefusal::UnappliedConfChange => {
                 "a committed configuration change must be applied first"
             }
-            CampaignRefusal::HearsFromLeader => "a leader counts on it for its lease",
+            CampaignRefusal::HearsFromLeader => "that could break the leader's lease",
             CampaignRefusal::StorageSilent => "its storage does not acknowledge its writes",
             CampaignRefusal::NoMoreTerms => "the term or log index is at its maximum",
         })

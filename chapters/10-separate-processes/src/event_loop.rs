@@ -454,7 +454,7 @@ impl<D: Disk, M: StateMachine> EventLoop<D, M> {
             },
             Some(member) if member.incarnation != newcomer.incarnation => {
                 let why = format!(
-                    "id {id} belongs to a member at {} already; a node that has lost its data \
+                    "id {id} already belongs to a member at {}; a node that has lost its data \
                      needs an id that was never used",
                     member.address
                 );

@@ -175,9 +175,7 @@ impl<D: Disk, M: StateMachine> Node<D, M> {
             }
             // Nodes do not use this message. They forward proposals in a `Frame::Propose`, which is
             // checked against the limits and gets a response.
-            MessageBody::Propose { .. } => Err(refuse(
-                "proposals are accepted only in a frame of their own",
-            )),
+            MessageBody::Propose { .. } => Err(refuse("proposals must be sent in a Propose frame")),
             _ => self.raft.step(message),
         }
     }

@@ -89,8 +89,8 @@ impl fmt::Display for DirectoryError {
             }
             DirectoryError::Damaged { path, damage } => write!(
                 f,
-                "cannot use {}: {damage}. It was left as it is. Restore it from a copy that is \
-                 no older than the node's last run, or begin with an empty directory and an id \
+                "cannot use {}: {damage}. It was left as it is. Restore it from a copy made \
+                 after the node last stopped, or start with an empty directory and an id \
                  that was never used",
                 path.display()
             ),

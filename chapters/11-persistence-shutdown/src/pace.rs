@@ -68,7 +68,7 @@ impl Pace {
         }
         Some(format!(
             "the disk is slow: a write to {} took {took:.1?}, and an election timeout is {:?}. If \
-             that happens often, leaders change although nothing fails. Start all nodes with \
+             that happens often, healthy leaders will be replaced. Start all nodes with \
              --tick-ms {}, or use a faster disk",
             self.disk.display(),
             self.election_timeout,
@@ -85,8 +85,8 @@ impl Pace {
         Some(Handle::try_current().ok()?.spawn(async move {
             sleep(limit).await;
             tracing::warn!(
-                "the disk hangs: a write to {} has not finished after {limit:?}. This node is blocked \
-                 until it does",
+                "the disk is stalled: a write to {} has not finished after {limit:?}. This node \
+                 is blocked until it does",
                 disk.display()
             );
         }))

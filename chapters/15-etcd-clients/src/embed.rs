@@ -164,7 +164,7 @@ fn check_directory(directory: &Path) -> Result<(), String> {
     match others.next() {
         Some(_) if directory.join(STARTED).exists() => Ok(()),
         Some(other) => Err(format!(
-            "{place} has other files, such as {}. Choose an empty or a new directory with \
+            "{place} contains unrelated files, such as {}. Choose a new or empty directory with \
              --data-dir",
             other.file_name().display()
         )),

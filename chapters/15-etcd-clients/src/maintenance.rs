@@ -309,7 +309,7 @@ impl Maintenance for MaintenanceService {
         _: Request<pb::DowngradeRequest>,
     ) -> Result<Response<pb::DowngradeResponse>, Status> {
         Err(Status::unimplemented(
-            "etcdserver: this server has one version of its data, so there is none to go back to",
+            "etcdserver: downgrade is not supported: there is only one version of the data format",
         ))
     }
 }

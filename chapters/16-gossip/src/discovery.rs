@@ -122,7 +122,8 @@ impl Args {
                 (Some((_, members)), None) => return Ok(members),
                 (Some((_, one)), Some((_, other))) => {
                     return Err(format!(
-                        "--discover leads to different clusters, at {} and at {}. List only one of them",
+                        "--discover found two different clusters, at {} and at {}. List only \
+                         one of them",
                         one.join(", "),
                         other.join(", ")
                     ));

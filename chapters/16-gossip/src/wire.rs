@@ -119,7 +119,7 @@ impl Wire {
         let body = match (datagram, &self.0) {
             ([PLAIN, body @ ..], None) => body,
             ([ENCRYPTED, sealed @ ..], Some(shared)) => decrypt(shared, sealed)
-                .ok_or("it is damaged, or its sender has another gossip key")?,
+                .ok_or("it is damaged, or its sender uses a different gossip key")?,
             ([PLAIN, ..], Some(_)) => return Err("its sender has no gossip key"),
             ([ENCRYPTED, ..], None) => {
                 return Err("it is encrypted, and this node has no gossip key");

@@ -162,8 +162,9 @@ impl Chaos {
         }
         let numbers = log.numbers();
         assert_eq!(numbers.keys().sum::<u64>(), sum, "the sum of the log");
+        let plural = if self.all_at_once == 1 { "" } else { "s" };
         print!(
-            "{ROUNDS_EACH} rounds, {} kills, {} times all three: ",
+            "{ROUNDS_EACH} rounds, {} kills, {} full outage{plural}: ",
             self.kills, self.all_at_once
         );
         self.clients.tally().check(&numbers);

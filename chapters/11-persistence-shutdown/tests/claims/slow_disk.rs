@@ -170,5 +170,8 @@ fn a_node_whose_disk_hangs_reports_it() {
     assert!(made.expect("there is a mkfifo").success());
     node.type_line("p 1000");
     let disk = site.directory(1);
-    node.until_logged(&format!("the disk hangs: a write to {}", disk.display()));
+    node.until_logged(&format!(
+        "the disk is stalled: a write to {}",
+        disk.display()
+    ));
 }

@@ -159,7 +159,7 @@ async fn a_wrong_key_is_refused_and_the_log_says_so() {
         "init --discover {address} --gossip-key-file other"
     ));
     assert_eq!(contains(output, "does not answer"), Ok(()));
-    site.logs("a", "another gossip key").await;
+    site.logs("a", "different gossip key").await;
 }
 
 #[test]
