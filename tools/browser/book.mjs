@@ -1,7 +1,7 @@
 // The pages of a built site, and all that is checked on them.
 
 import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import * as beside from './checks/beside.mjs';
 import * as comparison from './checks/comparison.mjs';
 import * as keyboard from './checks/keyboard.mjs';
@@ -47,8 +47,12 @@ export function jobs(folder, address, wanted, found, loaded) {
         width,
         themes: [...THEMES.slice(1 - index), ...THEMES.slice(0, 1 - index)],
     }));
+    // What all pages share is checked on a few: one in each folder, and one with a diagram.
+    const inFull = new Set([...new Map(names.map((name) => [dirname(name), name])).values(),
+        names[0], diagrams[0]]);
     const each = names.flatMap((name) => screens.map((screen) => async (windows) => {
-        loaded(name, await pages.check(windows, address, name, screen, found));
+        const brief = !inFull.has(name);
+        loaded(name, await pages.check(windows, address, name, { ...screen, brief }, found));
     }));
     const some = [...diagrams, ...names.slice(0, 1)];
     const unscripted = [...new Set(some)].map((name) => ({ browser }) => (

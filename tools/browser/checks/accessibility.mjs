@@ -25,6 +25,15 @@ const ALL_BUT_COLOURS = {
     rules: Object.fromEntries(COLOURS.map((id) => [id, { enabled: false }])),
 };
 
+/** What `accessibilityFaults` checks: a part of the page, and the rules for it. */
+export const SCOPES = {
+    all: [{ include: 'html' }, ALL_BUT_COLOURS],
+    // The table of contents is the same on every page, and is larger than many of them.
+    withoutContents: [{ exclude: '#mdbook-sidebar' }, ALL_BUT_COLOURS],
+    // Which boxes scroll depends on the width. The structure of a page's text does not.
+    scrolling: [{ include: 'main' }, { ...OPTIONS, runOnly: ['scrollable-region-focusable'] }],
+};
+
 /** Kinds of text that were judged, and what is wrong with them or null. */
 const judged = new Map();
 
@@ -35,10 +44,10 @@ async function bringAxe(page) {
 }
 
 /** Faults of the page as it is now; a rule and the first places that break it make one fault. */
-export async function accessibilityFaults(page) {
+export async function accessibilityFaults(page, scope = SCOPES.all) {
     await bringAxe(page);
-    const violations = await page.evaluate(async (options) => {
-        const result = await globalThis.axe.run(document, options);
+    const violations = await page.evaluate(async ([context, options]) => {
+        const result = await globalThis.axe.run(context, options);
         return result.violations.map(({ id, help, nodes }) => ({
             id,
             help,
@@ -47,7 +56,7 @@ export async function accessibilityFaults(page) {
                 detail: node.any.concat(node.all, node.none)[0]?.message ?? '',
             })),
         }));
-    }, ALL_BUT_COLOURS);
+    }, scope);
     const faults = violations.map(({ id, help, places }) => {
         const shown = places.slice(0, 3).map(({ target, detail }) => `${target} (${detail})`);
         const rest = places.length > 3 ? ` and ${places.length - 3} more` : '';

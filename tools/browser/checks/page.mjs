@@ -1,10 +1,10 @@
 // One page at one width: does it load, fit, and say what it shows, in one theme and in others, and
 // do its diagrams step?
 
-import { accessibilityFaults, colourFaults } from './accessibility.mjs';
+import { SCOPES, accessibilityFaults, colourFaults } from './accessibility.mjs';
 import { badPictures, bytesLoaded, lostMenuBar, partsOutside, settled } from './in-page.mjs';
 import { step } from './stepper.mjs';
-import { nameOf } from '../views.mjs';
+import { WIDTHS, nameOf } from '../views.mjs';
 
 /**
  * What a page may move when it is opened for the first time, its fonts apart. Counted as the
@@ -44,8 +44,12 @@ export function listen(page, origin) {
  * Opens the page in the first of the themes, changes to each of the others the way a reader
  * does, and calls `found` with each fault. Returns the bytes that its first load moves, fonts
  * apart.
+ *
+ * With `brief`, it skips what all pages share: the table of contents, and most controls of
+ * diagrams. It also checks the page's structure only at the largest width.
  */
-export async function check(windows, address, path, { width, themes }, found) {
+export async function check(windows, address, path, { width, themes, brief = false }, found) {
+    const briefScope = width < WIDTHS.at(-1) ? SCOPES.scrolling : SCOPES.withoutContents;
     const [first, ...others] = themes;
     const opened = { width, theme: first };
     let view = opened;
@@ -62,7 +66,7 @@ export async function check(windows, address, path, { width, themes }, found) {
         }
         (await page.evaluate(badPictures)).forEach(tell);
         (await page.evaluate(partsOutside)).forEach(tell);
-        (await accessibilityFaults(page)).forEach(tell);
+        (await accessibilityFaults(page, brief ? briefScope : SCOPES.all)).forEach(tell);
         faults.splice(0).forEach(tell);
         for (const theme of others) {
             await change(page, theme);
@@ -71,8 +75,11 @@ export async function check(windows, address, path, { width, themes }, found) {
             (await colourFaults(page)).forEach(tell);
             faults.splice(0).forEach(tell);
         }
+        // The menu bar stays at the top while the pointer is over it, and in the headless shell the
+        // pointer starts in the top left corner.
+        await page.mouse.move(-1, -1);
         (await page.evaluate(lostMenuBar)).forEach(tell);
-        await step(page, tell);
+        await step(page, tell, { brief });
         faults.splice(0).forEach(tell);
         page.removeAllListeners();
         return bytes;

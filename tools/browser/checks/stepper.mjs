@@ -6,15 +6,18 @@
 
 import { drawn, placeOf } from './in-page.mjs';
 
-/** Steps through all the diagrams of a page that is open, and calls `found` with their faults. */
-export async function step(page, found) {
+/**
+ * Steps through all the diagrams of a page that is open, and calls `found` with their faults. With
+ * `brief`, it uses only "Step forward", whose position depends on the diagram.
+ */
+export async function step(page, found, { brief = false } = {}) {
     const figures = page.locator('figure.stepper');
     // The diagram of a run that can be continued is folded.
     await page.locator('.live > details').evaluateAll((all) => all.forEach((it) => (it.open = true)));
     for (let index = 0; index < await figures.count(); index += 1) {
         const tell = (fault) => found(`diagram ${index + 1}: ${fault}`);
         try {
-            await walk(page, figures.nth(index), tell);
+            await walk(page, figures.nth(index), tell, brief);
         } catch (error) {
             tell(error.message.split('\n')[0]);
         }
@@ -23,7 +26,7 @@ export async function step(page, found) {
     await page.mouse.move(-1, -1);
 }
 
-async function walk(page, figure, tell) {
+async function walk(page, figure, tell, brief) {
     await figure.scrollIntoViewIfNeeded();
     const says = figure.locator('.stepper-says');
     const button = (name) => figure.getByRole('button', { name, exact: true });
@@ -51,6 +54,11 @@ async function walk(page, figure, tell) {
     await expect(all, 'at first');
     await press('Step forward');
     await expect(at(1), 'after "Step forward"');
+    if (brief) {
+        await pressToTheEnd(page, button('Step forward'), last);
+        await expect(at(last), 'at the end');
+        return;
+    }
     await press('Step forward');
     await expect(at(2), 'after the second "Step forward"');
     const hidden = await figure.locator('.curtain').getAttribute('height');

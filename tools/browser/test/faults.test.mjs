@@ -31,14 +31,15 @@ after(async () => {
 });
 
 /** The file has been changed, so each check has a window with nothing in its cache. */
-const onPage = ({ width, theme }, { name = PAGE, others = [] } = {}) => async (found) => {
+const onPage = ({ width, theme }, { name = PAGE, others = [], brief = true } = {}) => async (found) => {
     const windows = new Windows(browser);
-    await pages.check(windows, site.address, name, { width, themes: [theme, ...others] }, found);
+    const screen = { width, themes: [theme, ...others], brief };
+    await pages.check(windows, site.address, name, screen, found);
     windows.close({ width, theme });
 };
 
 test('a sound page has no faults', async () => {
-    const faults = await site.faultsWith(PAGE, inMain('<p>More.</p>'), onPage(PHONE));
+    const faults = await site.faultsWith(PAGE, inMain('<p>More.</p>'), onPage(PHONE, { brief: false }));
     assert.deepEqual(faults, []);
 });
 
@@ -53,6 +54,8 @@ const PLANTED = [
         ['the image social-preview.png has no alternative text']],
     ['a drawing without an alternative text', DESK, '<svg viewBox="0 0 9 9"></svg>',
         ['a drawing has no alternative text']],
+    ['a button without a name', DESK, '<button></button>', ['axe button-name']],
+    ['a heading that skips a level', DESK, '<h4>Deep</h4>', ['axe heading-order']],
     ['an error in the console', DESK, '<script>console.error("planted")</script>',
         ['console: planted']],
     ['a script that fails', DESK, '<script>throw new Error("planted")</script>',
@@ -190,3 +193,15 @@ for (const [name, html, words] of DIAGRAMS) {
         assertNamed(faults, '390 px light', 'diagram 1', words);
     });
 }
+
+test('the full check also finds a fault in the table of contents', async () => {
+    const planted = (html) => html.replace(/<nav id="mdbook-sidebar"[^>]*>/, '$&<button></button>');
+    const faults = await site.faultsWith(PAGE, planted, onPage(DESK, { brief: false }));
+    assertNamed(faults, 'axe button-name');
+});
+
+test('the full check also finds a diagram that ignores the arrow keys', async () => {
+    const deaf = atEnd('<script>addEventListener("keydown", (e) => e.stopPropagation(), true)</script>');
+    const check = onPage(PHONE, { name: diagram, brief: false });
+    assertNamed(await site.faultsWith(diagram, deaf, check), 'after the left arrow key');
+});
