@@ -6,10 +6,10 @@ use std::sync::Arc;
 use redb::ReadableTable;
 
 use crate::api::Revision;
-use crate::file::{CHANGES, META, PAST, Saved, failed, number, put_number};
+use crate::file::{CHANGES, META, PAST, SUMMARIES, Saved, failed, number, put_number};
 use crate::layer::Place;
 use crate::reader::Shared;
-use crate::record;
+use crate::{record, summary};
 
 /// The maximum number of changes that one database transaction examines. The limit keeps the
 /// transaction short, because a save has to wait for it to end.
@@ -40,6 +40,7 @@ pub(crate) fn step(progress: &mut Option<Cleaning>, shared: &Shared) -> io::Resu
     let mut meta = txn.open_table(META).map_err(failed)?;
     let mut changes = txn.open_table(CHANGES).map_err(failed)?;
     let mut past = txn.open_table(PAST).map_err(failed)?;
+    let mut summaries = txn.open_table(SUMMARIES).map_err(failed)?;
     let (mut found, mut unneeded, mut freed) = (Vec::new(), Vec::new(), 0);
     for change in changes
         .range(next..=(to, u32::MAX))
@@ -67,10 +68,11 @@ pub(crate) fn step(progress: &mut Option<Cleaning>, shared: &Shared) -> io::Resu
             past.remove((&key[..], place.0)).map_err(failed)?;
             let removed = changes.remove(place).map_err(failed)?;
             freed += removed.map_or(0, |bytes| record::size(bytes.value()));
+            summary::forget(&mut summaries, &changes, place)?;
         }
     }
     // ANCHOR_END: clean
-    drop((changes, past));
+    drop((changes, past, summaries));
     let bytes = number(&meta, "bytes")?.unwrap_or(0);
     let freed = Revision::try_from(freed).unwrap_or(Revision::MAX);
     put_number(&mut meta, "bytes", bytes.saturating_sub(freed))?;

@@ -10,6 +10,17 @@ use crate::reader::View;
 use crate::record;
 use crate::state::read;
 
+/// The changes of one revision, as the store holds them in memory.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Recent {
+    /// The changes.
+    pub changes: Arc<Changes>,
+    /// Whether the events are complete. If not, some of them lack their
+    /// [`prev_kv`](Event::prev_kv), which [`Reader::events`](crate::Reader::events) would read from
+    /// the file.
+    pub has_previous: bool,
+}
+
 impl Changes {
     /// The size of all keys and values, including previous ones, in bytes.
     pub fn bytes(&self) -> usize {
@@ -48,17 +59,14 @@ impl View {
             found = self.saved_events(from, max_bytes)?;
             bytes = found.iter().map(|changes| changes.bytes()).sum();
         }
-        let mut next = found.last().map_or(from, |last| last.revision + 1);
-        for layer in &self.state.layers {
-            let layer = read(layer);
-            for changes in layer.changes_from(next) {
-                if changes.revision > self.revision || (bytes >= max_bytes && !found.is_empty()) {
-                    break;
-                }
-                bytes += changes.bytes();
-                next = changes.revision + 1;
-                found.push(changes.clone());
+        let next = found.last().map_or(from, |last| last.revision + 1);
+        for recent in self.layer_events(next, max_bytes.saturating_sub(bytes)) {
+            if bytes >= max_bytes && !found.is_empty() {
+                break;
             }
+            let changes = self.with_previous(recent)?;
+            bytes += changes.bytes();
+            found.push(changes);
         }
         // ANCHOR_END: events
         if let Some(first) = found.first_mut()
@@ -67,6 +75,48 @@ impl View {
             *first = first.without_previous();
         }
         Ok(Ok(found))
+    }
+
+    /// See [`Reader::recent_events`](crate::Reader::recent_events).
+    pub(crate) fn recent_events(&self, from: Revision, max_bytes: usize) -> Vec<Recent> {
+        if from <= self.state.saved.indexed || Some(from) <= self.compacted {
+            return Vec::new();
+        }
+        self.layer_events(from, max_bytes)
+    }
+
+    /// Returns the changes in the layers, from revision `from` on. Stops after `max_bytes`, but
+    /// returns at least one revision if there is one.
+    fn layer_events(&self, from: Revision, max_bytes: usize) -> Vec<Recent> {
+        let (mut found, mut bytes) = (Vec::new(), 0);
+        for layer in &self.state.layers {
+            let layer = read(layer);
+            for changes in layer.changes_from(from) {
+                if changes.revision > self.revision || (bytes >= max_bytes && !found.is_empty()) {
+                    return found;
+                }
+                bytes += changes.bytes();
+                found.push(Recent {
+                    changes: changes.clone(),
+                    has_previous: layer.has_previous(changes.revision),
+                });
+            }
+        }
+        found
+    }
+
+    /// Reads the previous values of a revision, if they are missing.
+    fn with_previous(&self, recent: Recent) -> io::Result<Arc<Changes>> {
+        if recent.has_previous {
+            return Ok(recent.changes);
+        }
+        let mut changes = Changes::clone(&recent.changes);
+        let mut kept = Previous::default();
+        for event in &mut changes.events {
+            let previous = self.state.get(&event.kv.key, changes.revision - 1)?;
+            event.prev_kv = previous.and_then(|kv| kept.keep(kv));
+        }
+        Ok(Arc::new(changes))
     }
 
     /// Reads events from the file: from revision `from` to the last revision in the index. Stops

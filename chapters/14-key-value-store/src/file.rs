@@ -9,15 +9,16 @@ use std::io;
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use bytes::Bytes;
 use redb::{
-    Database, ReadOnlyTable, ReadableDatabase, ReadableTable, Table, TableDefinition,
+    Database, ReadOnlyTable, ReadableDatabase, ReadableTable, Table, TableDefinition, TableError,
     WriteTransaction,
 };
 use tokio::sync::watch;
 
 use crate::api::{KeyValue, Keys, LeaseId, Revision};
 use crate::layer::Place;
-use crate::record;
+use crate::{record, summary};
 
 // ANCHOR: tables
 /// Every change, in the order of revisions. The only table with values.
@@ -26,6 +27,8 @@ pub(crate) const CHANGES: TableDefinition<Place, &[u8]> = TableDefinition::new("
 pub(crate) const CURRENT: TableDefinition<&[u8], Place> = TableDefinition::new("current");
 /// All other changes: maps a key and a revision to the change's position within that revision.
 pub(crate) const PAST: TableDefinition<(&[u8], Revision), u32> = TableDefinition::new("past");
+/// The numbers of the keys without their values, packed tightly enough to stay in the cache.
+pub(crate) const SUMMARIES: TableDefinition<Place, &[u8]> = TableDefinition::new("summaries");
 /// The time to live of each lease.
 pub(crate) const LEASES: TableDefinition<LeaseId, i64> = TableDefinition::new("leases");
 /// The keys that are attached to each lease. An entry may be out of date: a change that is not in
@@ -143,6 +146,8 @@ pub(crate) struct Saved {
     pub(crate) changes: ReadOnlyTable<Place, &'static [u8]>,
     current: ReadOnlyTable<&'static [u8], Place>,
     past: ReadOnlyTable<(&'static [u8], Revision), u32>,
+    /// `None` until the first summaries are written.
+    summaries: Option<ReadOnlyTable<Place, &'static [u8]>>,
 }
 
 impl Saved {
@@ -157,6 +162,10 @@ impl Saved {
             changes: txn.open_table(CHANGES).map_err(failed)?,
             current: txn.open_table(CURRENT).map_err(failed)?,
             past: txn.open_table(PAST).map_err(failed)?,
+            summaries: match txn.open_table(SUMMARIES) {
+                Err(TableError::TableDoesNotExist(_)) => None,
+                table => Some(table.map_err(failed)?),
+            },
         })
     }
 
@@ -165,6 +174,13 @@ impl Saved {
         let bytes = self.changes.get(place).map_err(failed)?;
         let bytes = bytes.ok_or_else(record::damaged)?;
         Ok(record::decode(bytes.value(), place.0)?.1)
+    }
+
+    /// Reads the state of a key after a change, without its value. Returns `None` if the change has
+    /// no [`summary`].
+    pub(crate) fn summary(&self, key: &Bytes, place: Place) -> io::Result<Option<KeyValue>> {
+        let table = self.summaries.as_ref();
+        table.map_or(Ok(None), |table| summary::find(table, key, place))
     }
 
     /// Finds the last change to a key up to the revision `at`. That change may be a deletion.

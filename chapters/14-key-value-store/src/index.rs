@@ -17,6 +17,7 @@ use crate::file::{ATTACHED, CURRENT, LEASES, META, PAST, Saved, failed, number, 
 use crate::layer::Version;
 use crate::reader::Shared;
 use crate::state::{SharedLayer, read};
+use crate::summary;
 
 /// The maximum number of keys that one database transaction indexes. The limit keeps the
 /// transaction short, because a save has to wait for it to end.
@@ -66,6 +67,7 @@ pub(crate) fn step(progress: &mut Option<Indexing>, shared: &Shared) -> io::Resu
     let reached = number(&meta, "reached")?.unwrap_or(1).max(end);
     put_number(&mut meta, "reached", reached)?;
     if last.is_none() {
+        summary::write(&txn, contents.keys.values())?;
         let bytes = number(&meta, "bytes")?.unwrap_or(0);
         let added = Revision::try_from(contents.bytes).unwrap_or(Revision::MAX);
         put_number(&mut meta, "bytes", bytes.saturating_add(added))?;

@@ -58,8 +58,10 @@ mod shell;
 mod snapshot;
 mod state;
 pub mod store;
+mod summary;
 mod txn;
 
+pub use events::Recent;
 pub use layer::Changes;
 pub use lease::Lease;
 pub use reader::{Reader, View};

@@ -24,7 +24,7 @@ impl Machine for Store {
 
     /// Only a put counts as quick: a transaction, a deletion or a lease revocation may affect all
     /// keys. The node applies quick commands in its own task. If a put turns out to be slow because
-    /// it reads the previous value from the disk, the node uses its state machine thread for a while.
+    /// it has to read from the disk, the node uses its state machine thread for a while.
     fn is_quick(&self, command: &Command) -> bool {
         matches!(command, Command::Put(_))
     }

@@ -22,6 +22,7 @@ use crate::record::{self, damaged};
 use crate::save::{write_extras, write_leases, write_meta};
 use crate::state::read;
 use crate::store::Store;
+use crate::summary;
 
 const MAGIC: &[u8; 16] = b"key-value store\x01";
 
@@ -252,6 +253,7 @@ fn restore_changes(txn: &redb::WriteTransaction, from: &mut impl Read) -> io::Re
     drop(changes);
     write_index(txn, keys.iter())?;
     write_attached(txn, keys.iter())?;
+    summary::write(txn, keys.values())?;
     let mut meta = txn.open_table(META).map_err(failed)?;
     let before = number(&meta, "bytes")?.unwrap_or(0);
     let bytes = i64::try_from(bytes).unwrap_or(i64::MAX);

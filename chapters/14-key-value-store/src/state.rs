@@ -90,8 +90,8 @@ impl State {
     }
 
     /// Adds a change to the newest layer. `kv` is `None` for a deletion. `prev_kv` is the state of
-    /// the key before the change. It is `None` for a new key, or if the size limit of
-    /// [`Previous`](crate::layer::Previous) is exceeded.
+    /// the key before the change. It is `None` for a new key, if the old value was not read, or if
+    /// the size limit of [`Previous`](crate::layer::Previous) is exceeded.
     pub(crate) fn write(
         &self,
         place: Place,
@@ -118,9 +118,10 @@ impl State {
     }
 
     /// Ends a revision, after [`write`](State::write) has added all its changes.
-    pub(crate) fn end_revision(&self, revision: Revision, events: Vec<Event>) {
+    /// `has_previous` says whether the events contain their previous values.
+    pub(crate) fn end_revision(&self, revision: Revision, events: Vec<Event>, has_previous: bool) {
         if !events.is_empty() {
-            write(self.newest()).end_revision(Changes { revision, events });
+            write(self.newest()).end_revision(Changes { revision, events }, has_previous);
         }
     }
 
@@ -138,6 +139,28 @@ impl State {
         }
     }
     // ANCHOR_END: get
+
+    /// Reads a key like [`get`](State::get), for a caller that does not need the value. If that
+    /// saves reading the change from the file, leaves the value empty and clears `has_value`.
+    pub(crate) fn get_numbers(
+        &self,
+        key: &Bytes,
+        at: Revision,
+        has_value: &mut bool,
+    ) -> io::Result<Option<KeyValue>> {
+        let mut layers = self.layers.iter().rev();
+        if let Some(kv) = layers.find_map(|layer| Some(read(layer).get(key, at)?.kv.clone())) {
+            return Ok(kv);
+        }
+        let Some(place) = self.saved.find(key, at)? else {
+            return Ok(None);
+        };
+        let Some(summary) = self.saved.summary(key, place)? else {
+            return self.saved.load(place);
+        };
+        *has_value = false;
+        Ok(Some(summary))
+    }
 
     /// Copies the last versions of the keys in a range from the layers. Deleted keys are `None`.
     fn recent(&self, keys: &Keys, at: Revision) -> BTreeMap<Bytes, Option<KeyValue>> {

@@ -29,6 +29,8 @@ pub struct Store {
     events: Vec<Event>,
     /// Limits the total size of the previous values kept for the current command.
     previous: Previous,
+    /// Whether the current command has read the previous values of all keys that it has changed.
+    has_previous: bool,
     /// The revision at which the background thread was last woken.
     announced: Revision,
     /// The changes of leases since the last save.
@@ -55,6 +57,7 @@ impl Store {
             next: view,
             events: Vec::new(),
             previous: Previous::default(),
+            has_previous: true,
             new_leases: Vec::new(),
             failed: None,
             note,
@@ -104,7 +107,7 @@ impl Store {
     // ANCHOR: put
     pub(crate) fn put(&mut self, put: Put) -> io::Result<Answer> {
         let revision = self.next_revision();
-        let previous = self.state().get(&put.key, revision)?;
+        let previous = self.overwritten_by(&put)?;
         let mut kv = KeyValue {
             key: put.key,
             create_revision: revision,
@@ -129,6 +132,16 @@ impl Store {
     }
     // ANCHOR_END: put
 
+    /// Reads the state of a key before a put. The value may be missing, unless the put needs it.
+    fn overwritten_by(&mut self, put: &Put) -> io::Result<Option<KeyValue>> {
+        let (state, revision) = (&self.next.state, self.next_revision());
+        if put.prev_kv || put.ignore_value {
+            state.get(&put.key, revision)
+        } else {
+            state.get_numbers(&put.key, revision, &mut self.has_previous)
+        }
+    }
+
     pub(crate) fn delete(&mut self, delete: &Delete) -> io::Result<Answer> {
         let (mut found, mut answer) = (Vec::new(), Vec::new());
         let (state, mut previous) = (self.state(), self.previous);
@@ -151,12 +164,13 @@ impl Store {
     /// Adds a change to the revision of the current command. `kv` is `None` for a deletion.
     fn write(&mut self, key: Bytes, kv: Option<KeyValue>, previous: Option<KeyValue>) {
         let old_lease = previous.as_ref().map_or(0, |kv| kv.lease);
+        let previous = previous.filter(|_| self.has_previous);
         let prev_kv = previous.and_then(|kv| self.previous.keep(kv));
         self.add(key, kv, old_lease, prev_kv);
     }
 
     /// Adds a change. `prev_kv` is the state of the key before the change. It is `None` for a new
-    /// key, or if the size limit of [`Previous`] is exceeded.
+    /// key, if the old value was not read, or if the size limit of [`Previous`] is exceeded.
     fn add(
         &mut self,
         key: Bytes,
@@ -180,10 +194,12 @@ impl Store {
     /// Ends the revision of the current command, if the command has changed a key.
     fn end_revision(&mut self) {
         self.previous = Previous::default();
+        let has_previous = std::mem::replace(&mut self.has_previous, true);
         if !self.events.is_empty() {
             self.next.revision += 1;
             let events = std::mem::take(&mut self.events);
-            self.state().end_revision(self.revision(), events);
+            self.state()
+                .end_revision(self.revision(), events, has_previous);
         }
     }
 

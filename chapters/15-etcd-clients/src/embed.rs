@@ -236,7 +236,7 @@ impl Server {
         if let Some(kept) = settings.compaction {
             tokio::spawn(compact(member.clone(), kept));
         }
-        let site = Site::new(member.clone(), calls.clone());
+        let site = Arc::new(Site::new(member.clone(), calls.clone()));
         let is_stopping = watch::Sender::new(false);
         let mut serving = JoinSet::new();
         for listener in listeners {

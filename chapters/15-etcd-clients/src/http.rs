@@ -49,6 +49,11 @@ impl Site {
             return self.calls.answer(request).await;
         }
         // ANCHOR_END: grpc
+        // This future is large. Without the box, every gRPC call would allocate and copy its space.
+        Box::pin(self.answer_plain_http(request)).await
+    }
+
+    async fn answer_plain_http(&self, request: Request<Body>) -> Response<Body> {
         let path = request.uri().path();
         let (is_page, allowed) = match path {
             "/version" | "/health" | "/metrics" => (true, Method::GET),

@@ -114,7 +114,8 @@ impl<M: Machine> Node<M> {
     /// [`Error::NotDone`] if the command was not applied and never will be; [`Error::Unknown`] if
     /// the outcome is unknown.
     pub async fn propose(&self, command: M::Command) -> Result<M::Output, Error> {
-        let mut bytes = Vec::new();
+        // Enough for most commands, so that the buffer rarely has to grow.
+        let mut bytes = Vec::with_capacity(512);
         codec::encode_into(&command, &mut bytes)
             .map_err(|_| Error::NotDone(Reason::TooLarge(codec::MAX_VALUE)))?;
         // Check that the command can be decoded. An undecodable command would stop every node once

@@ -4,17 +4,19 @@
 
 use std::collections::HashSet;
 use std::io;
+use std::ops::ControlFlow;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::time::Duration;
 
+use ch14_key_value_store::Recent;
 use ch14_key_value_store::api::{Error, Keys, Revision};
-use tokio::sync::{Notify, Semaphore};
+use tokio::sync::{Notify, Semaphore, watch};
 use tokio::task::coop::consume_budget;
-use tokio::task::{JoinHandle, yield_now};
+use tokio::task::{JoinHandle, spawn_blocking, yield_now};
 
+use super::Reader;
 use super::stream::{History, News, Step, Stream};
 use super::table::{Full, Limits, Table, WatchId};
-use super::{Changes, Reader};
 
 /// The size limit for one read of the history, in bytes. A read that reaches the limit still
 /// finishes the current revision.
@@ -41,6 +43,8 @@ struct Shared {
     table: Mutex<Table>,
     reader: Reader,
     readers: Semaphore,
+    /// Tells the hub's task that a stream was opened.
+    subscribed: watch::Sender<()>,
 }
 
 impl Shared {
@@ -57,16 +61,24 @@ impl Hub {
             table: Mutex::new(Table::new(revision, limits)),
             reader,
             readers: Semaphore::new(READERS),
+            subscribed: watch::Sender::default(),
         });
-        tokio::spawn(follow(Arc::downgrade(&shared)));
+        let subscribed = shared.subscribed.subscribe();
+        tokio::spawn(follow(Arc::downgrade(&shared), subscribed));
         Hub(shared)
     }
 
     /// Opens a stream without watches.
     pub fn subscribe(&self) -> Subscription {
         let wake = Arc::new(Notify::new());
+        let mut table = self.0.table();
+        if !table.has_streams() {
+            // The hub's task has been idle. Nobody needs the changes that it has missed.
+            table.advance(*self.0.reader.progress().borrow());
+        }
+        self.0.subscribed.send_replace(());
         Subscription {
-            stream: Stream::open(&mut self.0.table(), Arc::clone(&wake)),
+            stream: Stream::open(&mut table, Arc::clone(&wake)),
             shared: Arc::clone(&self.0),
             wake,
             reading: None,
@@ -74,31 +86,26 @@ impl Hub {
     }
 }
 
-/// Distributes the changes of the store.
-async fn follow(hub: Weak<Shared>) {
+/// Distributes the changes of the store. `subscribed` reports each new stream.
+async fn follow(hub: Weak<Shared>, mut subscribed: watch::Receiver<()>) {
     let Some(mut progress) = hub.upgrade().map(|hub| hub.reader.progress()) else {
         return;
     };
     loop {
+        // Without streams, do not wake up for each write.
+        while !hub.upgrade().is_some_and(|hub| hub.table().has_streams()) {
+            if subscribed.changed().await.is_err() {
+                return;
+            }
+        }
         let newest = *progress.borrow_and_update();
         while let Some(hub) = hub.upgrade() {
             let next = hub.table().revision() + 1;
             if next > newest {
                 break;
             }
-            // Recent changes are in memory, so this rarely waits for the disk.
-            match hub.reader.events(next, READ) {
-                Ok(Ok(changes)) => {
-                    for some in changes.chunks(REVISIONS) {
-                        distribute(&hub, some).await;
-                    }
-                    if changes.is_empty() {
-                        hub.table().advance(newest);
-                    }
-                }
-                // The changes are compacted: a snapshot replaced the state, or the hub fell far
-                // behind.
-                Ok(Err(_)) => hub.table().skip(newest),
+            match distribute_from(&hub, next, newest).await {
+                Ok(()) => {}
                 // The store was closed.
                 Err(_) if progress.has_changed().is_err() => return,
                 Err(error) => {
@@ -109,18 +116,61 @@ async fn follow(hub: Weak<Shared>) {
             // If there are many changes, yield to other tasks from time to time.
             consume_budget().await;
         }
-        if progress.changed().await.is_err() || hub.strong_count() == 0 {
+        if progress.changed().await.is_err() {
             return;
         }
     }
 }
 
-/// Distributes these changes. The streams are woken only after all the changes are in the streams'
+/// Distributes some changes, starting at revision `next`. The store has reached revision `newest`.
+async fn distribute_from(hub: &Shared, next: Revision, newest: Revision) -> io::Result<()> {
+    distribute(hub, &hub.reader.recent_events(next, READ)?).await;
+    if hub.table().revision() >= next {
+        return Ok(());
+    }
+    // Memory does not have everything that the watches need. Wait for the disk on another thread.
+    let reader = hub.reader.clone();
+    let read = spawn_blocking(move || reader.events(next, READ)).await;
+    match read.map_err(io::Error::other)?? {
+        Ok(changes) if changes.is_empty() => hub.table().advance(newest),
+        Ok(changes) => {
+            let complete = changes.into_iter().map(|changes| Recent {
+                changes,
+                has_previous: true,
+            });
+            distribute(hub, &complete.collect::<Vec<_>>()).await;
+        }
+        // The changes are compacted: a snapshot replaced the state, or the hub fell far behind.
+        Err(_) => hub.table().skip(newest),
+    }
+    Ok(())
+}
+
+/// Distributes these changes. Stops at the first revision that is watched but lacks its previous
+/// values.
+async fn distribute(hub: &Shared, changes: &[Recent]) {
+    for some in changes.chunks(REVISIONS) {
+        if distribute_together(hub, some).await.is_break() {
+            return;
+        }
+    }
+}
+
+/// Works like [`distribute`]. The streams are woken only after all the changes are in their
 /// mailboxes, so that a watch gets all its events in one answer.
-async fn distribute(hub: &Shared, changes: &[Arc<Changes>]) {
+async fn distribute_together(hub: &Shared, changes: &[Recent]) -> ControlFlow<()> {
     let (mut streams, mut seen) = (Vec::new(), HashSet::new());
-    for changes in changes {
-        let wake = hub.table().distribute(changes);
+    let mut flow = ControlFlow::Continue(());
+    for recent in changes {
+        // Hold the lock for both steps, so that no watch can start between them.
+        let wake = {
+            let mut table = hub.table();
+            if !recent.has_previous && table.is_watched(&recent.changes) {
+                flow = ControlFlow::Break(());
+                break;
+            }
+            table.distribute(&recent.changes)
+        };
         if wake.len() > AT_ONCE {
             yield_now().await;
         } else {
@@ -135,6 +185,7 @@ async fn distribute(hub: &Shared, changes: &[Arc<Changes>]) {
         }
         yield_now().await;
     }
+    flow
 }
 
 /// The watches of one client, with their events. The watches end when this is dropped.
@@ -236,9 +287,7 @@ async fn read(hub: Arc<Shared>, from: Revision) -> io::Result<History> {
             Err(error) => Err(io::Error::other(error)),
         }
     };
-    tokio::task::spawn_blocking(read)
-        .await
-        .map_err(io::Error::other)?
+    spawn_blocking(read).await.map_err(io::Error::other)?
 }
 
 #[cfg(test)]
@@ -314,6 +363,43 @@ mod tests {
         leader.commit().expect("it is in memory");
         let _follower = replace(follower, &leader);
         assert_eq!(next(&mut events).await, News::Compacted(0, 7));
+    }
+
+    #[tokio::test]
+    async fn a_watch_gets_previous_values_that_are_only_in_the_file() {
+        let mut source = Store::in_memory();
+        put(&mut source, "old");
+        // After a restore, nothing is in memory.
+        let mut store = replace(Store::in_memory(), &source);
+        let hub = Hub::start(store.reader(), Limits::default());
+        let mut events = hub.subscribe();
+        let watched = events.watch(0, Keys::one("a"), store.revision() + 1);
+        watched.expect("it is the only one");
+        put(&mut store, "new");
+        let recent = store.reader().recent_events(store.revision(), READ);
+        assert!(!recent.expect("the store is open")[0].has_previous);
+        let News::Events(0, events) = next(&mut events).await else {
+            panic!("there is one watch, and it goes on");
+        };
+        let previous = events[0].prev_kv.as_ref().expect("the key existed");
+        assert_eq!(previous.value, "old");
+    }
+
+    #[tokio::test]
+    async fn the_hub_resumes_after_a_time_without_streams() {
+        let mut store = Store::in_memory();
+        let hub = Hub::start(store.reader(), Limits::default());
+        for _ in 0..3 {
+            put(&mut store, "unwatched");
+            yield_now().await;
+            put(&mut store, "missed");
+            let mut events = hub.subscribe();
+            let watched = events.watch(0, Keys::one("a"), store.revision());
+            watched.expect("it is the only one");
+            assert_eq!(values(&mut events, 1).await, ["missed"]);
+            put(&mut store, "live");
+            assert_eq!(values(&mut events, 1).await, ["live"]);
+        }
     }
 
     #[tokio::test(flavor = "multi_thread", worker_threads = 4)]

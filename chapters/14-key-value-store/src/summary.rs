@@ -1,0 +1,139 @@
+//! Summaries: the numbers of a key, without its value.
+//!
+//! A put needs the `create_revision`, the `version` and the `lease` of the key that it overwrites,
+//! but not the old value. In a large store, reading these numbers from the table of changes means
+//! waiting for the disk. A summary takes only a few bytes, so the summaries of millions of keys fit
+//! in the cache.
+//!
+//! A row of the table [`SUMMARIES`] is a block of up to [`BLOCK`] summaries, in the order of their
+//! changes. The row's key is the place of the last change. Each [`Summary`] is encoded with
+//! `postcard`, which needs one byte for a small number.
+//!
+//! The table only repeats what the changes say, and a change never changes. So a summary cannot be
+//! out of date, and it is harmless if one is missing. This keeps the file compatible, in both
+//! directions, with versions of the store that do not know this table.
+
+use std::io;
+
+use bytes::Bytes;
+use redb::{ReadableTable, Table, WriteTransaction};
+
+use crate::api::{KeyValue, LeaseId, Revision};
+use crate::file::{SUMMARIES, failed};
+use crate::layer::{Place, Version};
+use crate::record::damaged;
+
+/// The maximum number of summaries in a row. Larger blocks take less space, but a search reads half
+/// a block on average.
+const BLOCK: usize = 64;
+
+/// The numbers of a key after a put. Revisions are stored as differences, which are usually small.
+#[derive(serde::Serialize, serde::Deserialize)]
+struct Summary {
+    /// The revision of the block's last change, minus the revision of this one.
+    distance: Revision,
+    position: u32,
+    /// The key's `mod_revision`, minus its `create_revision`.
+    age: Revision,
+    version: i64,
+    lease: LeaseId,
+}
+
+impl Summary {
+    /// Removes the first summary from a block whose last change is at `last`. Returns the summary,
+    /// and the place of its change.
+    fn take(block: &mut &[u8], last: Place) -> io::Result<(Place, Summary)> {
+        let summary: Summary;
+        (summary, *block) = postcard::take_from_bytes(block).map_err(|_| damaged())?;
+        let revision = last.0.wrapping_sub(summary.distance);
+        Ok(((revision, summary.position), summary))
+    }
+}
+
+/// Summarizes the last version of each key. These changes must be newer than all that were
+/// summarized before.
+pub(crate) fn write<'a>(
+    txn: &WriteTransaction,
+    versions: impl Iterator<Item = &'a Vec<Version>>,
+) -> io::Result<()> {
+    let mut puts: Vec<(Place, &KeyValue)> = versions
+        .filter_map(|versions| versions.last())
+        .filter_map(|last| Some((last.place, last.kv.as_ref()?)))
+        .collect();
+    puts.sort_unstable_by_key(|(place, _)| *place);
+    let mut table = txn.open_table(SUMMARIES).map_err(failed)?;
+    for puts in puts.chunks(BLOCK) {
+        let (last, _) = puts[puts.len() - 1];
+        let mut block = Vec::new();
+        for ((revision, position), kv) in puts {
+            let summary = Summary {
+                distance: last.0.wrapping_sub(*revision),
+                position: *position,
+                age: revision.wrapping_sub(kv.create_revision),
+                version: kv.version,
+                lease: kv.lease,
+            };
+            block = postcard::to_extend(&summary, block).map_err(io::Error::other)?;
+        }
+        table.insert(last, &block[..]).map_err(failed)?;
+    }
+    Ok(())
+}
+
+/// Returns the state of `key` after the change at `place`, with an empty value. Returns `None` if
+/// that change has no summary.
+pub(crate) fn find(
+    table: &impl ReadableTable<Place, &'static [u8]>,
+    key: &Bytes,
+    place: Place,
+) -> io::Result<Option<KeyValue>> {
+    let Some(row) = table.range(place..).map_err(failed)?.next() else {
+        return Ok(None);
+    };
+    let (last, block) = row.map_err(failed)?;
+    let (last, mut block) = (last.value(), block.value());
+    while !block.is_empty() {
+        let (found, summary) = Summary::take(&mut block, last)?;
+        if found == place {
+            return Ok(Some(KeyValue {
+                key: key.clone(),
+                create_revision: place.0.wrapping_sub(summary.age),
+                mod_revision: place.0,
+                version: summary.version,
+                value: Bytes::new(),
+                lease: summary.lease,
+            }));
+        }
+    }
+    Ok(None)
+}
+
+/// Call this after deleting the change at `place`. Deletes the block around that place, once none
+/// of the changes from its first to its last is left.
+pub(crate) fn forget(
+    table: &mut Table<Place, &'static [u8]>,
+    changes: &impl ReadableTable<Place, &'static [u8]>,
+    place: Place,
+) -> io::Result<()> {
+    let (first, last) = match table.range(place..).map_err(failed)?.next() {
+        None => return Ok(()),
+        Some(row) => {
+            let (last, block) = row.map_err(failed)?;
+            let (first, _) = Summary::take(&mut block.value(), last.value())?;
+            (first, last.value())
+        }
+    };
+    if first <= place
+        && changes
+            .range(first..=last)
+            .map_err(failed)?
+            .next()
+            .is_none()
+    {
+        table.remove(last).map_err(failed)?;
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests;
