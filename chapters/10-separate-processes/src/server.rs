@@ -141,7 +141,7 @@ pub struct Server {
     /// Closed once the loop has ended and all outgoing connections have been drained.
     all_sent: mpsc::Receiver<()>,
     failures: mpsc::Receiver<ServerError>,
-    /// Whether the node should leave even if the others cannot continue without it.
+    /// Whether the node should leave the cluster even if the others cannot continue without it.
     insists: AtomicBool,
     tasks: Vec<AbortHandle>,
 }
@@ -267,13 +267,14 @@ impl Server {
         self.greeted.clone()
     }
 
-    /// Sets whether the node should leave even if the others cannot continue without it, as with
-    /// `quit anyway`.
+    /// Sets whether the node should leave the cluster even if the others cannot continue without
+    /// it, as with `quit anyway`.
     pub fn insist(&self, insists: bool) {
         self.insists.store(insists, Ordering::Relaxed);
     }
 
-    /// Returns `true` if the node should leave even if the others cannot continue without it.
+    /// Returns `true` if the node should leave the cluster even if the others cannot continue
+    /// without it.
     pub fn insists(&self) -> bool {
         self.insists.load(Ordering::Relaxed)
     }

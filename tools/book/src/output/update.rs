@@ -1,5 +1,5 @@
-//! `cargo book update`: runs the commands on the pages and in the headers of the traces, and writes
-//! their output into the pages and the trace files.
+//! `cargo book update`: runs the commands that appear in the pages and in the headers of the
+//! traces, and writes their output into the pages and the trace files.
 
 use std::fs;
 use std::time::Duration;

@@ -62,8 +62,8 @@ impl<T> Default for Line<T> {
 }
 
 impl<T> Line<T> {
-    /// Counts an event. Returns how many events of this kind have already occurred at the time
-    /// `now`.
+    /// Counts an event. Returns how many events of this kind have already occurred at exactly the
+    /// instant `now`. Events at earlier instants are not included.
     fn count(&mut self, now: Moment, kind: &'static str) -> u64 {
         if now != self.now {
             self.now = now;
@@ -357,9 +357,8 @@ mod tests {
         assert!(fates.is_cut(4, 5) && fates.is_cut(5, 1) && !fates.is_cut(4, 1));
         fates.reconnect(5);
         assert!(!fates.is_isolated(5) && !fates.is_cut(4, 5));
-        // A later cut must still end normally. When `reconnect` ends a cut early, the scheduled end
-        // of that cut is ignored. The calls above ended only isolations, which have no scheduled
-        // end, so the end of the following cut must take effect.
+        // The `reconnect` calls above ended only isolations, not cuts. So they must not cause the
+        // end of the next cut to be ignored.
         fates.cut(&[(4, 5)], true);
         assert!(fates.is_cut(4, 5));
         fates.cut(&[(4, 5)], false);
