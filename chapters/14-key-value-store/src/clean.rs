@@ -68,7 +68,7 @@ pub(crate) fn step(progress: &mut Option<Cleaning>, shared: &Shared) -> io::Resu
             past.remove((&key[..], place.0)).map_err(failed)?;
             let removed = changes.remove(place).map_err(failed)?;
             freed += removed.map_or(0, |bytes| record::size(bytes.value()));
-            summary::forget(&mut summaries, &changes, place)?;
+            summary::remove(&mut summaries, place)?;
         }
     }
     // ANCHOR_END: clean

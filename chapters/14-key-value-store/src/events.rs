@@ -10,17 +10,6 @@ use crate::reader::View;
 use crate::record;
 use crate::state::read;
 
-/// The changes of one revision, as the store holds them in memory.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Recent {
-    /// The changes.
-    pub changes: Arc<Changes>,
-    /// Whether the events are complete. If not, some of them lack their
-    /// [`prev_kv`](Event::prev_kv), which [`Reader::events`](crate::Reader::events) would read from
-    /// the file.
-    pub has_previous: bool,
-}
-
 impl Changes {
     /// The size of all keys and values, including previous ones, in bytes.
     pub fn bytes(&self) -> usize {
@@ -42,9 +31,65 @@ impl Changes {
     }
 }
 
+impl Event {
+    /// Whether the key existed before this change, but [`prev_kv`](Event::prev_kv) is `None`.
+    pub fn lacks_previous(&self) -> bool {
+        self.prev_kv.is_none() && (self.is_delete || self.kv.version > 1)
+    }
+}
+
 impl View {
-    // ANCHOR: events
+    /// See [`Reader::events`](crate::Reader::events).
     pub(crate) fn events(
+        &self,
+        from: Revision,
+        max_bytes: usize,
+    ) -> io::Result<Result<Vec<Arc<Changes>>, Error>> {
+        let bare = match self.bare_events(from, max_bytes)? {
+            Ok(bare) => bare,
+            Err(error) => return Ok(Err(error)),
+        };
+        let (mut found, mut bytes) = (Vec::new(), 0);
+        for mut changes in bare {
+            if changes.events.iter().any(Event::lacks_previous) {
+                self.add_previous(&mut Arc::make_mut(&mut changes).events, usize::MAX)?;
+            }
+            bytes += changes.bytes();
+            found.push(changes);
+            if bytes >= max_bytes {
+                break;
+            }
+        }
+        Ok(Ok(found))
+    }
+
+    /// Reads the previous values that `events` lack, unless they were compacted. The events must be
+    /// in the order of their revisions, and no newer than this view.
+    ///
+    /// Stops at the end of a revision once the previous values have reached `max_bytes`. Returns the
+    /// number of events that it has handled, which includes at least the first revision.
+    pub fn add_previous(&self, events: &mut [Event], max_bytes: usize) -> io::Result<usize> {
+        let (mut done, mut bytes) = (0, 0);
+        for events in events.chunk_by_mut(|a, b| a.kv.mod_revision == b.kv.mod_revision) {
+            done += events.len();
+            let mut kept = Previous::default();
+            for event in events {
+                let revision = event.kv.mod_revision;
+                if event.lacks_previous() && revision > self.compacted.unwrap_or(0) {
+                    event.prev_kv = self.state.get(&event.kv.key, revision - 1)?;
+                }
+                event.prev_kv = event.prev_kv.take().and_then(|kv| kept.keep(kv));
+                bytes += event.prev_kv.as_ref().map_or(0, |kv| kv.value.len());
+            }
+            if bytes >= max_bytes {
+                break;
+            }
+        }
+        Ok(done)
+    }
+
+    /// See [`Reader::bare_events`](crate::Reader::bare_events).
+    pub(crate) fn bare_events(
         &self,
         from: Revision,
         max_bytes: usize,
@@ -59,16 +104,18 @@ impl View {
             found = self.saved_events(from, max_bytes)?;
             bytes = found.iter().map(|changes| changes.bytes()).sum();
         }
-        let next = found.last().map_or(from, |last| last.revision + 1);
-        for recent in self.layer_events(next, max_bytes.saturating_sub(bytes)) {
-            if bytes >= max_bytes && !found.is_empty() {
-                break;
+        let mut next = found.last().map_or(from, |last| last.revision + 1);
+        for layer in &self.state.layers {
+            let layer = read(layer);
+            for changes in layer.changes_from(next) {
+                if changes.revision > self.revision || (bytes >= max_bytes && !found.is_empty()) {
+                    break;
+                }
+                bytes += changes.bytes();
+                next = changes.revision + 1;
+                found.push(changes.clone());
             }
-            let changes = self.with_previous(recent)?;
-            bytes += changes.bytes();
-            found.push(changes);
         }
-        // ANCHOR_END: events
         if let Some(first) = found.first_mut()
             && Some(first.revision) <= self.compacted
         {
@@ -77,54 +124,12 @@ impl View {
         Ok(Ok(found))
     }
 
-    /// See [`Reader::recent_events`](crate::Reader::recent_events).
-    pub(crate) fn recent_events(&self, from: Revision, max_bytes: usize) -> Vec<Recent> {
-        if from <= self.state.saved.indexed || Some(from) <= self.compacted {
-            return Vec::new();
-        }
-        self.layer_events(from, max_bytes)
-    }
-
-    /// Returns the changes in the layers, from revision `from` on. Stops after `max_bytes`, but
-    /// returns at least one revision if there is one.
-    fn layer_events(&self, from: Revision, max_bytes: usize) -> Vec<Recent> {
-        let (mut found, mut bytes) = (Vec::new(), 0);
-        for layer in &self.state.layers {
-            let layer = read(layer);
-            for changes in layer.changes_from(from) {
-                if changes.revision > self.revision || (bytes >= max_bytes && !found.is_empty()) {
-                    return found;
-                }
-                bytes += changes.bytes();
-                found.push(Recent {
-                    changes: changes.clone(),
-                    has_previous: layer.has_previous(changes.revision),
-                });
-            }
-        }
-        found
-    }
-
-    /// Reads the previous values of a revision, if they are missing.
-    fn with_previous(&self, recent: Recent) -> io::Result<Arc<Changes>> {
-        if recent.has_previous {
-            return Ok(recent.changes);
-        }
-        let mut changes = Changes::clone(&recent.changes);
-        let mut kept = Previous::default();
-        for event in &mut changes.events {
-            let previous = self.state.get(&event.kv.key, changes.revision - 1)?;
-            event.prev_kv = previous.and_then(|kv| kept.keep(kv));
-        }
-        Ok(Arc::new(changes))
-    }
-
-    /// Reads events from the file: from revision `from` to the last revision in the index. Stops
-    /// after `max_bytes`, at the end of a revision.
+    /// Reads events from the file, without previous values: from revision `from` to the last
+    /// revision in the index. Stops after `max_bytes`, at the end of a revision.
     fn saved_events(&self, from: Revision, max_bytes: usize) -> io::Result<Vec<Arc<Changes>>> {
         let saved = &self.state.saved;
         let mut found: Vec<Changes> = Vec::new();
-        let (mut bytes, mut kept) = (0, Previous::default());
+        let mut bytes = 0;
         let range = (from, 0)..=(saved.indexed, u32::MAX);
         for entry in redb::ReadableTable::range(&saved.changes, range).map_err(failed)? {
             let (place, record) = entry.map_err(failed)?;
@@ -137,17 +142,10 @@ impl View {
                     revision,
                     events: Vec::new(),
                 });
-                kept = Previous::default();
             }
             let (key, kv) = record::decode(record.value(), revision)?;
-            let is_compacted = Some(revision) <= self.compacted;
             let event = Event {
-                prev_kv: if is_compacted {
-                    None
-                } else {
-                    let previous = self.state.get(&key, revision - 1)?;
-                    previous.and_then(|kv| kept.keep(kv))
-                },
+                prev_kv: None,
                 is_delete: kv.is_none(),
                 kv: kv.unwrap_or(KeyValue {
                     key,
@@ -155,8 +153,7 @@ impl View {
                     ..KeyValue::default()
                 }),
             };
-            let previous = event.prev_kv.as_ref().map_or(0, |kv| kv.value.len());
-            bytes += event.kv.key.len() + event.kv.value.len() + previous;
+            bytes += event.kv.key.len() + event.kv.value.len();
             if let Some(last) = found.last_mut() {
                 last.events.push(event);
             }

@@ -27,7 +27,7 @@ pub(crate) const CHANGES: TableDefinition<Place, &[u8]> = TableDefinition::new("
 pub(crate) const CURRENT: TableDefinition<&[u8], Place> = TableDefinition::new("current");
 /// All other changes: maps a key and a revision to the change's position within that revision.
 pub(crate) const PAST: TableDefinition<(&[u8], Revision), u32> = TableDefinition::new("past");
-/// The numbers of the keys without their values, packed tightly enough to stay in the cache.
+/// The create revision, version and lease from `changes`, packed tightly to stay in the cache.
 pub(crate) const SUMMARIES: TableDefinition<Place, &[u8]> = TableDefinition::new("summaries");
 /// The time to live of each lease.
 pub(crate) const LEASES: TableDefinition<LeaseId, i64> = TableDefinition::new("leases");
@@ -94,7 +94,8 @@ impl File {
     }
 }
 
-/// Deletes everything, and creates the tables of an empty store.
+/// Deletes everything, and creates the tables of an empty store. Tables that this version does not
+/// know are deleted too, so that a later version never finds them out of date.
 pub(crate) fn create_tables(txn: &WriteTransaction) -> io::Result<()> {
     for table in txn.list_tables().map_err(failed)?.collect::<Vec<_>>() {
         txn.delete_table(table).map_err(failed)?;

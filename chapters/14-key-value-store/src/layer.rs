@@ -72,9 +72,6 @@ pub(crate) struct Layer {
     pub(crate) keys: BTreeMap<Bytes, Vec<Version>>,
     /// The same changes as in `keys`, by revision.
     pub(crate) changes: Vec<Arc<Changes>>,
-    /// The revisions whose events lack previous values, because the command did not need to read
-    /// them. In ascending order.
-    without_previous: Vec<Revision>,
     /// The size of the changed keys and values.
     pub(crate) bytes: usize,
     /// The size of the previous values that the changes contain.
@@ -92,19 +89,10 @@ impl Layer {
     }
 
     /// Adds the changes of a revision, after [`write`](Layer::write) has added their versions.
-    /// `has_previous` says whether the events contain their previous values.
-    pub(crate) fn end_revision(&mut self, changes: Changes, has_previous: bool) {
-        if !has_previous {
-            self.without_previous.push(changes.revision);
-        }
+    pub(crate) fn end_revision(&mut self, changes: Changes) {
         let previous = changes.events.iter().filter_map(|it| it.prev_kv.as_ref());
         self.previous_bytes += previous.map(|kv| kv.value.len()).sum::<usize>();
         self.changes.push(Arc::new(changes));
-    }
-
-    /// Whether the events of a revision contain their previous values.
-    pub(crate) fn has_previous(&self, revision: Revision) -> bool {
-        self.without_previous.binary_search(&revision).is_err()
     }
 
     /// Whether new changes should go to another layer.
@@ -183,11 +171,10 @@ mod tests {
                 prev_kv: Some(prev_kv),
                 is_delete: true,
             };
-            let changes = Changes {
+            layer.end_revision(Changes {
                 revision: deleted,
                 events: vec![event],
-            };
-            layer.end_revision(changes, true);
+            });
         }
         assert_eq!(deleted, 64);
     }

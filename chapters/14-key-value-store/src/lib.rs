@@ -61,7 +61,6 @@ pub mod store;
 mod summary;
 mod txn;
 
-pub use events::Recent;
 pub use layer::Changes;
 pub use lease::Lease;
 pub use reader::{Reader, View};

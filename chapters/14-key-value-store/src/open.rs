@@ -168,27 +168,27 @@ fn replay(state: &mut State) -> io::Result<()> {
     let saved = state.saved.clone();
     let first: Place = (saved.indexed + 1, 0);
     let (mut revision, mut events) = (first.0, Vec::new());
-    let (mut kept, mut has_previous) = (Previous::default(), true);
+    let mut kept = Previous::default();
     for change in saved.changes.range(first..).map_err(failed)? {
         let (place, record) = change.map_err(failed)?;
         let place = place.value();
         if place.0 != revision {
-            state.end_revision(revision, std::mem::take(&mut events), has_previous);
+            state.end_revision(revision, std::mem::take(&mut events));
             state.begin_layer_if_due();
             revision = place.0;
-            (kept, has_previous) = (Previous::default(), true);
+            kept = Previous::default();
         }
         let (key, kv) = record::decode(record.value(), revision)?;
         // After a crash, a partly written index may already contain this change, so the key's
         // newest state may not be the state before the change. Read the key at the previous
         // revision instead.
-        let previous = state.get_numbers(&key, revision - 1, &mut has_previous)?;
+        let (previous, has_value) = state.get_or_summary(&key, revision - 1)?;
         let old_lease = previous.as_ref().map_or(0, |kv| kv.lease);
-        let previous = previous.filter(|_| has_previous);
+        let previous = previous.filter(|_| has_value);
         let previous = previous.and_then(|kv| kept.keep(kv));
         events.push(state.write(place, key, kv, old_lease, previous));
     }
-    state.end_revision(revision, events, has_previous);
+    state.end_revision(revision, events);
     Ok(())
 }
 

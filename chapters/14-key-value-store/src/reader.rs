@@ -8,7 +8,6 @@ use bytes::Bytes;
 use tokio::sync::watch;
 
 use crate::api::{Error, Found, Keys, LeaseId, Range, Revision};
-use crate::events::Recent;
 use crate::layer::Changes;
 use crate::lease::{Lease, Leases};
 use crate::range::{self, Budget};
@@ -152,11 +151,15 @@ impl Reader {
         self.view()?.events(from, max_bytes)
     }
 
-    /// Returns changes like [`events`](Reader::events), but never waits for the disk. In exchange,
-    /// the previous values may be missing. The result is empty if revision `from` is no longer in
-    /// memory, or is not after the compacted revision.
-    pub fn recent_events(&self, from: Revision, max_bytes: usize) -> io::Result<Vec<Recent>> {
-        Ok(self.view()?.recent_events(from, max_bytes))
+    /// Returns changes like [`events`](Reader::events), but only with the previous values that
+    /// happen to be in memory. This can save a disk read for each event. [`View::add_previous`]
+    /// reads the others.
+    pub fn bare_events(
+        &self,
+        from: Revision,
+        max_bytes: usize,
+    ) -> io::Result<Result<Vec<Arc<Changes>>, Error>> {
+        self.view()?.bare_events(from, max_bytes)
     }
 }
 

@@ -118,10 +118,9 @@ impl State {
     }
 
     /// Ends a revision, after [`write`](State::write) has added all its changes.
-    /// `has_previous` says whether the events contain their previous values.
-    pub(crate) fn end_revision(&self, revision: Revision, events: Vec<Event>, has_previous: bool) {
+    pub(crate) fn end_revision(&self, revision: Revision, events: Vec<Event>) {
         if !events.is_empty() {
-            write(self.newest()).end_revision(Changes { revision, events }, has_previous);
+            write(self.newest()).end_revision(Changes { revision, events });
         }
     }
 
@@ -140,26 +139,24 @@ impl State {
     }
     // ANCHOR_END: get
 
-    /// Reads a key like [`get`](State::get), for a caller that does not need the value. If that
-    /// saves reading the change from the file, leaves the value empty and clears `has_value`.
-    pub(crate) fn get_numbers(
+    /// Reads a key like [`get`](State::get), but prefers a [`summary`](crate::summary) to the
+    /// change in the file. Also returns whether the result has its value, which a summary lacks.
+    pub(crate) fn get_or_summary(
         &self,
         key: &Bytes,
         at: Revision,
-        has_value: &mut bool,
-    ) -> io::Result<Option<KeyValue>> {
+    ) -> io::Result<(Option<KeyValue>, bool)> {
         let mut layers = self.layers.iter().rev();
         if let Some(kv) = layers.find_map(|layer| Some(read(layer).get(key, at)?.kv.clone())) {
-            return Ok(kv);
+            return Ok((kv, true));
         }
         let Some(place) = self.saved.find(key, at)? else {
-            return Ok(None);
+            return Ok((None, true));
         };
-        let Some(summary) = self.saved.summary(key, place)? else {
-            return self.saved.load(place);
-        };
-        *has_value = false;
-        Ok(Some(summary))
+        Ok(match self.saved.summary(key, place)? {
+            Some(summary) => (Some(summary), false),
+            None => (self.saved.load(place)?, true),
+        })
     }
 
     /// Copies the last versions of the keys in a range from the layers. Deleted keys are `None`.

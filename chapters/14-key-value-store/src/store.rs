@@ -29,8 +29,6 @@ pub struct Store {
     events: Vec<Event>,
     /// Limits the total size of the previous values kept for the current command.
     previous: Previous,
-    /// Whether the current command has read the previous values of all keys that it has changed.
-    has_previous: bool,
     /// The revision at which the background thread was last woken.
     announced: Revision,
     /// The changes of leases since the last save.
@@ -57,7 +55,6 @@ impl Store {
             next: view,
             events: Vec::new(),
             previous: Previous::default(),
-            has_previous: true,
             new_leases: Vec::new(),
             failed: None,
             note,
@@ -107,7 +104,7 @@ impl Store {
     // ANCHOR: put
     pub(crate) fn put(&mut self, put: Put) -> io::Result<Answer> {
         let revision = self.next_revision();
-        let previous = self.overwritten_by(&put)?;
+        let (previous, has_value) = self.overwritten_by(&put)?;
         let mut kv = KeyValue {
             key: put.key,
             create_revision: revision,
@@ -127,18 +124,19 @@ impl Store {
             }
         }
         let answer = previous.clone().filter(|_| put.prev_kv);
-        self.write(kv.key.clone(), Some(kv), previous);
+        self.write(kv.key.clone(), Some(kv), previous, has_value);
         Ok(Answer::Put(answer))
     }
     // ANCHOR_END: put
 
-    /// Reads the state of a key before a put. The value may be missing, unless the put needs it.
-    fn overwritten_by(&mut self, put: &Put) -> io::Result<Option<KeyValue>> {
-        let (state, revision) = (&self.next.state, self.next_revision());
+    /// Reads the state of a key before a put. Also returns whether that state has its value, which
+    /// may be left out if the put does not need it.
+    fn overwritten_by(&self, put: &Put) -> io::Result<(Option<KeyValue>, bool)> {
+        let (state, revision) = (self.state(), self.next_revision());
         if put.prev_kv || put.ignore_value {
-            state.get(&put.key, revision)
+            Ok((state.get(&put.key, revision)?, true))
         } else {
-            state.get_numbers(&put.key, revision, &mut self.has_previous)
+            state.get_or_summary(&put.key, revision)
         }
     }
 
@@ -162,9 +160,16 @@ impl Store {
     }
 
     /// Adds a change to the revision of the current command. `kv` is `None` for a deletion.
-    fn write(&mut self, key: Bytes, kv: Option<KeyValue>, previous: Option<KeyValue>) {
+    /// `has_value` says whether `previous` has its value.
+    fn write(
+        &mut self,
+        key: Bytes,
+        kv: Option<KeyValue>,
+        previous: Option<KeyValue>,
+        has_value: bool,
+    ) {
         let old_lease = previous.as_ref().map_or(0, |kv| kv.lease);
-        let previous = previous.filter(|_| self.has_previous);
+        let previous = previous.filter(|_| has_value);
         let prev_kv = previous.and_then(|kv| self.previous.keep(kv));
         self.add(key, kv, old_lease, prev_kv);
     }
@@ -194,12 +199,10 @@ impl Store {
     /// Ends the revision of the current command, if the command has changed a key.
     fn end_revision(&mut self) {
         self.previous = Previous::default();
-        let has_previous = std::mem::replace(&mut self.has_previous, true);
         if !self.events.is_empty() {
             self.next.revision += 1;
             let events = std::mem::take(&mut self.events);
-            self.state()
-                .end_revision(self.revision(), events, has_previous);
+            self.state().end_revision(self.revision(), events);
         }
     }
 
@@ -239,7 +242,7 @@ impl Store {
         self.new_leases.push(LeaseChange::Revoke(id));
         for key in keys {
             if let Some(kv) = self.state().get(&key, self.next_revision())? {
-                self.write(key, None, Some(kv));
+                self.write(key, None, Some(kv), true);
             }
         }
         Ok(Ok(Answer::Done))

@@ -1,19 +1,21 @@
-//! Summaries: the numbers of a key, without its value.
+//! Summaries: compact copies of what a put has to know about the key that it overwrites.
 //!
 //! A put needs the `create_revision`, the `version` and the `lease` of the key that it overwrites,
 //! but not the old value. In a large store, reading these numbers from the table of changes means
-//! waiting for the disk. A summary takes only a few bytes, so the summaries of millions of keys fit
-//! in the cache.
+//! waiting for the disk. A summary takes about 5 to 20 bytes, so the summaries of millions of keys
+//! fit in the cache.
 //!
 //! A row of the table [`SUMMARIES`] is a block of up to [`BLOCK`] summaries, in the order of their
-//! changes. The row's key is the place of the last change. Each [`Summary`] is encoded with
-//! `postcard`, which needs one byte for a small number.
+//! changes. The row's key is the place of the last change that the block originally had. Each
+//! [`Summary`] is encoded with `postcard`, which needs one byte for a small number.
 //!
-//! The table only repeats what the changes say, and a change never changes. So a summary cannot be
-//! out of date, and it is harmless if one is missing. This keeps the file compatible, in both
-//! directions, with versions of the store that do not know this table.
+//! The table only repeats data from the changes, which are immutable. So a summary cannot be out of
+//! date, and it is harmless if one is missing. This keeps the file compatible, in both directions,
+//! with versions of the store that do not know this table. If such a version deletes a change, the
+//! summary stays behind, unused, until a snapshot is restored.
 
 use std::io;
+use std::ops::Range;
 
 use bytes::Bytes;
 use redb::{ReadableTable, Table, WriteTransaction};
@@ -30,7 +32,7 @@ const BLOCK: usize = 64;
 /// The numbers of a key after a put. Revisions are stored as differences, which are usually small.
 #[derive(serde::Serialize, serde::Deserialize)]
 struct Summary {
-    /// The revision of the block's last change, minus the revision of this one.
+    /// The revision in the row's key, minus the revision of this change.
     distance: Revision,
     position: u32,
     /// The key's `mod_revision`, minus its `create_revision`.
@@ -40,7 +42,7 @@ struct Summary {
 }
 
 impl Summary {
-    /// Removes the first summary from a block whose last change is at `last`. Returns the summary,
+    /// Removes the first summary from the block with the key `last`. Returns the summary,
     /// and the place of its change.
     fn take(block: &mut &[u8], last: Place) -> io::Result<(Place, Summary)> {
         let summary: Summary;
@@ -50,8 +52,8 @@ impl Summary {
     }
 }
 
-/// Summarizes the last version of each key. These changes must be newer than all that were
-/// summarized before.
+/// Summarizes the last version of each key, unless it is a deletion. These changes must be newer
+/// than all that were summarized before.
 pub(crate) fn write<'a>(
     txn: &WriteTransaction,
     versions: impl Iterator<Item = &'a Vec<Version>>,
@@ -87,52 +89,69 @@ pub(crate) fn find(
     key: &Bytes,
     place: Place,
 ) -> io::Result<Option<KeyValue>> {
+    Ok(search(table, place)?.map(|Found { summary, .. }| KeyValue {
+        key: key.clone(),
+        create_revision: place.0.wrapping_sub(summary.age),
+        mod_revision: place.0,
+        version: summary.version,
+        value: Bytes::new(),
+        lease: summary.lease,
+    }))
+}
+
+/// Deletes the summary of the change at `place`, if there is one.
+pub(crate) fn remove(table: &mut Table<Place, &'static [u8]>, place: Place) -> io::Result<()> {
+    let Some(found) = search(table, place)? else {
+        return Ok(());
+    };
+    let rest = match table.get(found.last).map_err(failed)? {
+        Some(block) => {
+            let mut rest = block.value().to_vec();
+            rest.drain(found.bytes);
+            rest
+        }
+        None => return Err(damaged()),
+    };
+    let changed = if rest.is_empty() {
+        table.remove(found.last)
+    } else {
+        table.insert(found.last, &rest[..])
+    };
+    changed.map(drop).map_err(failed)
+}
+
+/// A summary, and where it is stored.
+struct Found {
+    summary: Summary,
+    /// The key of its row.
+    last: Place,
+    /// Its position in the block.
+    bytes: Range<usize>,
+}
+
+fn search(
+    table: &impl ReadableTable<Place, &'static [u8]>,
+    place: Place,
+) -> io::Result<Option<Found>> {
     let Some(row) = table.range(place..).map_err(failed)?.next() else {
         return Ok(None);
     };
     let (last, block) = row.map_err(failed)?;
-    let (last, mut block) = (last.value(), block.value());
-    while !block.is_empty() {
-        let (found, summary) = Summary::take(&mut block, last)?;
-        if found == place {
-            return Ok(Some(KeyValue {
-                key: key.clone(),
-                create_revision: place.0.wrapping_sub(summary.age),
-                mod_revision: place.0,
-                version: summary.version,
-                value: Bytes::new(),
-                lease: summary.lease,
+    let (last, block) = (last.value(), block.value());
+    let mut rest = block;
+    while !rest.is_empty() {
+        let start = block.len() - rest.len();
+        let (at, summary) = Summary::take(&mut rest, last)?;
+        if at >= place {
+            let bytes = start..block.len() - rest.len();
+            return Ok((at == place).then_some(Found {
+                summary,
+                last,
+                bytes,
             }));
         }
     }
     Ok(None)
-}
-
-/// Call this after deleting the change at `place`. Deletes the block around that place, once none
-/// of the changes from its first to its last is left.
-pub(crate) fn forget(
-    table: &mut Table<Place, &'static [u8]>,
-    changes: &impl ReadableTable<Place, &'static [u8]>,
-    place: Place,
-) -> io::Result<()> {
-    let (first, last) = match table.range(place..).map_err(failed)?.next() {
-        None => return Ok(()),
-        Some(row) => {
-            let (last, block) = row.map_err(failed)?;
-            let (first, _) = Summary::take(&mut block.value(), last.value())?;
-            (first, last.value())
-        }
-    };
-    if first <= place
-        && changes
-            .range(first..=last)
-            .map_err(failed)?
-            .next()
-            .is_none()
-    {
-        table.remove(last).map_err(failed)?;
-    }
-    Ok(())
 }
 
 #[cfg(test)]

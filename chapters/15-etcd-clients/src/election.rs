@@ -164,7 +164,7 @@ impl Observer {
             let view = self.member.view().await?;
             let leader = find(&view, oldest(&self.name)).await?;
             self.tell(leader.as_ref(), view.revision()).await;
-            let watched = events.watch(0, all(&self.name), view.revision() + 1);
+            let watched = events.watch_bare(0, all(&self.name), view.revision() + 1);
             watched.map_err(|full| Status::resource_exhausted(format!("etcdserver: {full}")))?;
             drop(view);
             // If the history was compacted, continue with the current leader.

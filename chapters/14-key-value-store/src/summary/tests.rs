@@ -66,14 +66,14 @@ fn overwrite(store: &mut Store) -> (Vec<Event>, usize) {
         put(store, key(number), "new", 0);
     }
     store.commit().expect("it is in memory");
-    let recent = store.reader().recent_events(from, usize::MAX);
-    let recent = recent.expect("the store is open");
-    assert_eq!(recent.len(), KEYS);
+    let bare = store.reader().bare_events(from, usize::MAX);
+    let bare = bare.expect("it is in memory").expect("it is recent");
+    assert_eq!(bare.len(), KEYS);
     let changes = store.reader().events(from, usize::MAX);
     let changes = changes.expect("it is in memory").expect("it is recent");
     let events = changes.iter().flat_map(|changes| changes.events.clone());
-    let read = recent.iter().filter(|it| it.has_previous).count();
-    (events.collect(), read)
+    let read = bare.iter().filter(|it| !it.events[0].lacks_previous());
+    (events.collect(), read.count())
 }
 
 #[tokio::test]
@@ -130,6 +130,21 @@ async fn a_compaction_frees_the_summaries_of_outdated_changes() {
     apply(&mut store, Command::Delete(delete));
     settle(&mut store).await;
     assert_eq!(blocks(&store), 0);
+}
+
+#[tokio::test]
+async fn a_block_keeps_the_summaries_of_the_keys_that_did_not_change() {
+    let mut store = filled().await;
+    for number in (0..KEYS).step_by(2) {
+        put(&mut store, key(number), "between", 0);
+    }
+    settle(&mut store).await;
+    let (events, read) = overwrite(&mut store);
+    assert_eq!(read, 0);
+    for (number, event) in (0..).zip(events) {
+        let expected = (2 + number, 4 - number % 2);
+        assert_eq!((event.kv.create_revision, event.kv.version), expected);
+    }
 }
 
 proptest! {

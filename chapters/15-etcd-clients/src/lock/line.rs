@@ -125,7 +125,7 @@ impl Line {
             }
             place.is_kept = false;
             for (watch, key) in (0..).zip([previous.key, place.key.clone()]) {
-                let watched = events.watch(watch, one(key), view.revision() + 1);
+                let watched = events.watch_bare(watch, one(key), view.revision() + 1);
                 watched
                     .map_err(|full| Status::resource_exhausted(format!("etcdserver: {full}")))?;
             }

@@ -4,19 +4,18 @@
 
 use std::collections::HashSet;
 use std::io;
-use std::ops::ControlFlow;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::time::Duration;
 
-use ch14_key_value_store::Recent;
-use ch14_key_value_store::api::{Error, Keys, Revision};
+use ch14_key_value_store::api::{Error, Event, Keys, Revision};
 use tokio::sync::{Notify, Semaphore, watch};
 use tokio::task::coop::consume_budget;
-use tokio::task::{JoinHandle, spawn_blocking, yield_now};
+use tokio::task::{JoinHandle, yield_now};
 
-use super::Reader;
+use super::previous::Completing;
 use super::stream::{History, News, Step, Stream};
 use super::table::{Full, Limits, Table, WatchId};
+use super::{Changes, Reader};
 
 /// The size limit for one read of the history, in bytes. A read that reaches the limit still
 /// finishes the current revision.
@@ -82,6 +81,8 @@ impl Hub {
             shared: Arc::clone(&self.0),
             wake,
             reading: None,
+            bare: HashSet::new(),
+            completing: None,
         }
     }
 }
@@ -104,8 +105,19 @@ async fn follow(hub: Weak<Shared>, mut subscribed: watch::Receiver<()>) {
             if next > newest {
                 break;
             }
-            match distribute_from(&hub, next, newest).await {
-                Ok(()) => {}
+            // Recent changes are in memory, so this rarely waits for the disk.
+            match hub.reader.bare_events(next, READ) {
+                Ok(Ok(changes)) => {
+                    for some in changes.chunks(REVISIONS) {
+                        distribute(&hub, some).await;
+                    }
+                    if changes.is_empty() {
+                        hub.table().advance(newest);
+                    }
+                }
+                // The changes are compacted: a snapshot replaced the state, or the hub fell far
+                // behind.
+                Ok(Err(_)) => hub.table().skip(newest),
                 // The store was closed.
                 Err(_) if progress.has_changed().is_err() => return,
                 Err(error) => {
@@ -122,55 +134,12 @@ async fn follow(hub: Weak<Shared>, mut subscribed: watch::Receiver<()>) {
     }
 }
 
-/// Distributes some changes, starting at revision `next`. The store has reached revision `newest`.
-async fn distribute_from(hub: &Shared, next: Revision, newest: Revision) -> io::Result<()> {
-    distribute(hub, &hub.reader.recent_events(next, READ)?).await;
-    if hub.table().revision() >= next {
-        return Ok(());
-    }
-    // Memory does not have everything that the watches need. Wait for the disk on another thread.
-    let reader = hub.reader.clone();
-    let read = spawn_blocking(move || reader.events(next, READ)).await;
-    match read.map_err(io::Error::other)?? {
-        Ok(changes) if changes.is_empty() => hub.table().advance(newest),
-        Ok(changes) => {
-            let complete = changes.into_iter().map(|changes| Recent {
-                changes,
-                has_previous: true,
-            });
-            distribute(hub, &complete.collect::<Vec<_>>()).await;
-        }
-        // The changes are compacted: a snapshot replaced the state, or the hub fell far behind.
-        Err(_) => hub.table().skip(newest),
-    }
-    Ok(())
-}
-
-/// Distributes these changes. Stops at the first revision that is watched but lacks its previous
-/// values.
-async fn distribute(hub: &Shared, changes: &[Recent]) {
-    for some in changes.chunks(REVISIONS) {
-        if distribute_together(hub, some).await.is_break() {
-            return;
-        }
-    }
-}
-
-/// Works like [`distribute`]. The streams are woken only after all the changes are in their
+/// Distributes these changes. The streams are woken only after all the changes are in the streams'
 /// mailboxes, so that a watch gets all its events in one answer.
-async fn distribute_together(hub: &Shared, changes: &[Recent]) -> ControlFlow<()> {
+async fn distribute(hub: &Shared, changes: &[Arc<Changes>]) {
     let (mut streams, mut seen) = (Vec::new(), HashSet::new());
-    let mut flow = ControlFlow::Continue(());
-    for recent in changes {
-        // Hold the lock for both steps, so that no watch can start between them.
-        let wake = {
-            let mut table = hub.table();
-            if !recent.has_previous && table.is_watched(&recent.changes) {
-                flow = ControlFlow::Break(());
-                break;
-            }
-            table.distribute(&recent.changes)
-        };
+    for changes in changes {
+        let wake = hub.table().distribute(changes);
         if wake.len() > AT_ONCE {
             yield_now().await;
         } else {
@@ -185,7 +154,6 @@ async fn distribute_together(hub: &Shared, changes: &[Recent]) -> ControlFlow<()
         }
         yield_now().await;
     }
-    flow
 }
 
 /// The watches of one client, with their events. The watches end when this is dropped.
@@ -195,6 +163,10 @@ pub struct Subscription {
     wake: Arc<Notify>,
     /// The part of the history that is being read, and its first revision.
     reading: Option<(Revision, JoinHandle<io::Result<History>>)>,
+    /// The watches that do not need previous values.
+    bare: HashSet<WatchId>,
+    /// Events that wait for their previous values. They come before everything in `stream`.
+    completing: Option<Completing>,
 }
 
 impl Subscription {
@@ -214,12 +186,31 @@ impl Subscription {
     /// # Errors
     /// Fails if there are too many watches.
     pub fn watch(&mut self, watch: WatchId, keys: Keys, next: Revision) -> Result<(), Full> {
+        self.forget(watch);
         let table = &mut self.shared.table();
         self.stream.watch(table, watch, keys, next)
     }
 
+    /// Adds a watch like [`watch`](Self::watch), whose events may lack their previous values. This
+    /// can save a disk read for each event.
+    ///
+    /// # Errors
+    /// Fails if there are too many watches.
+    pub fn watch_bare(&mut self, watch: WatchId, keys: Keys, next: Revision) -> Result<(), Full> {
+        self.watch(watch, keys, next)?;
+        self.bare.insert(watch);
+        Ok(())
+    }
+
+    /// Drops what this subscription holds for a watch outside the stream.
+    fn forget(&mut self, watch: WatchId) {
+        self.bare.remove(&watch);
+        self.completing.take_if(|it| it.watch == watch);
+    }
+
     /// Ends a watch and drops its events. Returns whether the watch existed.
     pub fn cancel(&mut self, watch: WatchId) -> bool {
+        self.forget(watch);
         self.stream.cancel(&mut self.shared.table(), watch)
     }
 
@@ -238,6 +229,11 @@ impl Subscription {
     /// Fails if the history cannot be read.
     pub async fn next(&mut self) -> io::Result<News> {
         loop {
+            if let Some(completing) = &mut self.completing {
+                let (watch, events) = (completing.watch, completing.next().await);
+                self.completing.take_if(|it| it.is_done());
+                return Ok(News::Events(watch, events?));
+            }
             if let Some((from, reading)) = &mut self.reading {
                 let (from, history) = (*from, reading.await);
                 self.reading = None;
@@ -245,8 +241,21 @@ impl Subscription {
                 let table = &mut self.shared.table();
                 self.stream.history(table, from, history);
             }
-            if let Some(news) = self.stream.take() {
-                return Ok(news);
+            match self.stream.take() {
+                Some(News::Events(watch, events))
+                    if !self.bare.contains(&watch) && events.iter().any(Event::lacks_previous) =>
+                {
+                    let reader = self.shared.reader.clone();
+                    self.completing = Some(Completing::new(reader, watch, events));
+                    continue;
+                }
+                Some(news) => {
+                    if let News::Compacted(watch, _) = news {
+                        self.forget(watch);
+                    }
+                    return Ok(news);
+                }
+                None => {}
             }
             let step = self.stream.step(&mut self.shared.table());
             match step {
@@ -278,7 +287,7 @@ async fn read(hub: Arc<Shared>, from: Revision) -> io::Result<History> {
     let reader = hub.reader.clone();
     let read = move || {
         let until = *reader.progress().borrow();
-        match reader.events(from, READ)? {
+        match reader.bare_events(from, READ)? {
             Ok(changes) => Ok(History::Changes { changes, until }),
             Err(Error::Compacted) => {
                 let first = reader.view()?.compacted().unwrap_or(from);
@@ -287,7 +296,9 @@ async fn read(hub: Arc<Shared>, from: Revision) -> io::Result<History> {
             Err(error) => Err(io::Error::other(error)),
         }
     };
-    spawn_blocking(read).await.map_err(io::Error::other)?
+    tokio::task::spawn_blocking(read)
+        .await
+        .map_err(io::Error::other)?
 }
 
 #[cfg(test)]
@@ -363,26 +374,6 @@ mod tests {
         leader.commit().expect("it is in memory");
         let _follower = replace(follower, &leader);
         assert_eq!(next(&mut events).await, News::Compacted(0, 7));
-    }
-
-    #[tokio::test]
-    async fn a_watch_gets_previous_values_that_are_only_in_the_file() {
-        let mut source = Store::in_memory();
-        put(&mut source, "old");
-        // After a restore, nothing is in memory.
-        let mut store = replace(Store::in_memory(), &source);
-        let hub = Hub::start(store.reader(), Limits::default());
-        let mut events = hub.subscribe();
-        let watched = events.watch(0, Keys::one("a"), store.revision() + 1);
-        watched.expect("it is the only one");
-        put(&mut store, "new");
-        let recent = store.reader().recent_events(store.revision(), READ);
-        assert!(!recent.expect("the store is open")[0].has_previous);
-        let News::Events(0, events) = next(&mut events).await else {
-            panic!("there is one watch, and it goes on");
-        };
-        let previous = events[0].prev_kv.as_ref().expect("the key existed");
-        assert_eq!(previous.value, "old");
     }
 
     #[tokio::test]

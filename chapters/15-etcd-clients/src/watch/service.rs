@@ -231,7 +231,12 @@ impl Client {
             0 => newest + 1,
             revision => revision,
         };
-        let watched = self.events.watch(id, Keys { key, end }, next);
+        let keys = Keys { key, end };
+        let watched = if create.prev_kv {
+            self.events.watch(id, keys, next)
+        } else {
+            self.events.watch_bare(id, keys, next)
+        };
         watched.map_err(|full| format!("etcdserver: {full}"))?;
         let filters: Vec<_> = create.filters().collect();
         let options = Options {

@@ -181,11 +181,6 @@ impl Table {
         !self.streams.is_empty()
     }
 
-    /// Whether any live watch matches one of these changes.
-    pub(super) fn is_watched(&self, changes: &Changes) -> bool {
-        !self.live.find_all(&changes.events).is_empty()
-    }
-
     /// Adds a stream. `wake` is notified when its mailbox has something new.
     pub(super) fn open(&mut self, wake: Arc<Notify>) -> StreamId {
         let id = self.next_stream;

@@ -1,0 +1,133 @@
+//! Adds previous values to the events of a watch.
+//!
+//! These values may have to come from the disk. So each stream reads its own, just before it sends
+//! the events, and neither writes nor other streams wait for it.
+
+use std::io;
+
+use ch14_key_value_store::api::Event;
+use tokio::task::{JoinHandle, spawn_blocking};
+
+use super::{Reader, WatchId};
+
+/// The size limit for the previous values in one part, in bytes. A part that reaches the limit
+/// still finishes the current revision. Small events can have large previous values, so the limit
+/// of the mailbox is not enough.
+const PART: usize = 1 << 20;
+
+/// Events of one watch that wait for their previous values.
+pub(super) struct Completing {
+    pub(super) watch: WatchId,
+    reader: Reader,
+    waiting: Vec<Event>,
+    /// The read in progress. It returns the waiting events, and how many of them are complete.
+    reading: Option<JoinHandle<(Vec<Event>, io::Result<usize>)>>,
+}
+
+impl Completing {
+    pub(super) fn new(reader: Reader, watch: WatchId, events: Vec<Event>) -> Self {
+        Completing {
+            watch,
+            reader,
+            waiting: events,
+            reading: None,
+        }
+    }
+
+    /// Whether no events are left.
+    pub(super) fn is_done(&self) -> bool {
+        self.waiting.is_empty() && self.reading.is_none()
+    }
+
+    /// Returns the next part of the events, in whole revisions. Cancel safe.
+    pub(super) async fn next(&mut self) -> io::Result<Vec<Event>> {
+        let reading = self.reading.get_or_insert_with(|| {
+            let (reader, mut events) = (self.reader.clone(), std::mem::take(&mut self.waiting));
+            spawn_blocking(move || {
+                let done = reader
+                    .view()
+                    .and_then(|view| view.add_previous(&mut events, PART));
+                (events, done)
+            })
+        });
+        let read = reading.await;
+        self.reading = None;
+        let (events, done) = read.map_err(io::Error::other)?;
+        self.waiting = events;
+        Ok(self.waiting.drain(..done?).collect())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use bytes::Bytes;
+    use ch14_key_value_store::Store;
+    use ch14_key_value_store::api::{Command, Keys, Put};
+    use raft_node::Machine;
+
+    use super::*;
+    use crate::watch::{Hub, Limits, News, Subscription};
+
+    /// Two of these values fill a part.
+    const OLD: usize = PART / 2;
+
+    fn put_all(store: &mut Store, size: usize) {
+        for key in ["a", "b", "c", "d", "e"] {
+            let put = Put {
+                key: key.into(),
+                value: vec![0; size].into(),
+                ..Put::default()
+            };
+            assert!(store.apply(Command::Put(put)).result.is_ok());
+        }
+        store.commit().expect("it is in memory");
+    }
+
+    /// A store that has overwritten large values without reading them, and a stream without
+    /// watches. The first overwrite has revision 7.
+    fn overwritten() -> (Store, Subscription) {
+        let mut source = Store::in_memory();
+        put_all(&mut source, OLD);
+        let mut snapshot = Vec::new();
+        let image = source.image().expect("it is in memory");
+        image(&mut snapshot).expect("it is in memory");
+        // After a restore, all values are in the file.
+        let mut store = Store::restore(&mut &snapshot[..]).expect("it is complete");
+        put_all(&mut store, 1);
+        let events = Hub::start(store.reader(), Limits::default()).subscribe();
+        (store, events)
+    }
+
+    /// The key of each event in the next notification, with the size of its previous value.
+    async fn next(events: &mut Subscription) -> Vec<(Bytes, Option<usize>)> {
+        let Ok(News::Events(_, events)) = events.next().await else {
+            panic!("the watch goes on");
+        };
+        let sizes = |it: Event| (it.kv.key, it.prev_kv.map(|kv| kv.value.len()));
+        events.into_iter().map(sizes).collect()
+    }
+
+    fn all(keys: &[&'static str], size: Option<usize>) -> Vec<(Bytes, Option<usize>)> {
+        keys.iter().map(|key| ((*key).into(), size)).collect()
+    }
+
+    #[tokio::test]
+    async fn previous_values_come_from_the_file_in_limited_parts() {
+        let (_store, mut events) = overwritten();
+        events.watch(0, Keys::all(), 7).expect("there are few");
+        for keys in [&["a", "b"][..], &["c", "d"], &["e"]] {
+            assert_eq!(next(&mut events).await, all(keys, Some(OLD)));
+        }
+    }
+
+    #[tokio::test]
+    async fn a_replaced_watch_loses_its_waiting_events_and_a_bare_one_reads_nothing() {
+        let (_store, mut events) = overwritten();
+        events.watch(0, Keys::all(), 7).expect("there are few");
+        assert_eq!(next(&mut events).await, all(&["a", "b"], Some(OLD)));
+        events
+            .watch_bare(0, Keys::all(), 10)
+            .expect("there are few");
+        assert_eq!(next(&mut events).await, all(&["d", "e"], None));
+    }
+}
