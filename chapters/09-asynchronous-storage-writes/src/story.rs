@@ -160,8 +160,8 @@ pub fn tell_threads(seed: u64, out: &mut dyn Write) -> Result<()> {
     tell_sums(&cluster, &[1, 2], out)
 }
 
-/// Proposes random numbers one at a time, retrying each until it is acknowledged. Returns their
-/// sum.
+/// Proposes random numbers one at a time, and retries any that is dropped or replaced. Returns
+/// their sum.
 fn add_numbers(cluster: &Cluster<Sum>, random: &mut StdRng) -> Result<u64> {
     let mut sum = 0;
     for _ in 0..NUMBERS {

@@ -57,6 +57,14 @@ impl Operation {
     }
 }
 
+/// When a measurement ends.
+#[derive(Clone, Copy)]
+pub(crate) enum End {
+    Time(Duration),
+    /// After this many calls of all clients together.
+    Calls(usize),
+}
+
 /// The result of one measurement.
 pub(crate) struct Measured {
     pub(crate) count: usize,
@@ -196,13 +204,14 @@ impl Cluster {
         operation: Operation,
         clients: usize,
     ) -> Result<Measured> {
-        self.measure_for(TIME, operation, clients).await
+        self.measure_until(End::Time(TIME), operation, clients)
+            .await
     }
 
-    /// Loads the leader with this many clients, for the given time.
-    pub(crate) async fn measure_for(
+    /// Loads the leader with this many clients until `end`.
+    pub(crate) async fn measure_until(
         &mut self,
-        time: Duration,
+        end: End,
         operation: Operation,
         clients: usize,
     ) -> Result<Measured> {
@@ -219,7 +228,10 @@ impl Cluster {
             let mut random = StdRng::from_rng(&mut self.random);
             loading.spawn(async move {
                 let mut times = Vec::new();
-                while start.elapsed() < time {
+                while match end {
+                    End::Time(time) => start.elapsed() < time,
+                    End::Calls(calls) => times.len() < calls.div_ceil(clients),
+                } {
                     let began = Instant::now();
                     request(&mut client, operation, random.random_range(0..keys)).await?;
                     times.push(began.elapsed().as_secs_f64() * 1e3);
@@ -244,16 +256,18 @@ impl Cluster {
     }
 
     /// Waits until the members have finished their work in the background, so that it does not slow
-    /// down the next measurement. Only has an effect on Linux.
-    pub(crate) async fn settle(&self) {
+    /// down the next measurement. Returns the processor time of that work, in microseconds. Only
+    /// has an effect on Linux.
+    pub(crate) async fn settle(&self) -> f64 {
         const STEP: Duration = Duration::from_millis(300);
-        let start = Instant::now();
+        let (start, before) = (Instant::now(), self.processor_time());
         let mut is_busy = true;
         while is_busy && start.elapsed() < START_TIME {
             let worked = self.processor_time();
             tokio::time::sleep(STEP).await;
             is_busy = self.processor_time() - worked > STEP.as_secs_f64() / 10.0;
         }
+        (self.processor_time() - before) * 1e6
     }
 
     /// The processor time that the members have used so far, in seconds. Only available on Linux.

@@ -1,33 +1,47 @@
 //! Compares puts in a cluster with ten million keys and in one with ten thousand.
 
 use std::path::Path;
-use std::time::Duration;
 
-use super::cluster::{Cluster, KEYS, Measured, Operation};
+use super::cluster::{Cluster, End, KEYS, Measured, Operation};
 use super::table::row;
 use super::{OURS, Result, print_method};
 
 const MANY_KEYS: usize = 10_000_000;
 
-/// The numbers of clients, each with the seconds for which they write. Many clients write long
-/// enough to include the work on the index, which the members do in the background.
-const LOADS: [(usize, u64); 2] = [(1, 2), (64, 12)];
+/// The store indexes its changes in the background, after every this many revisions.
+const LAYER: usize = 100_000;
+
+/// The numbers of clients, each with the number of their puts in a round. Many clients write a
+/// whole layer, so that every round includes the work on the index.
+const LOADS: [(usize, usize); 2] = [(1, 2000), (64, LAYER)];
+
+/// The number of puts before the first round. They bring the index into the store's cache.
+const WARM_UP: usize = 2 * LAYER;
+
+/// Measures puts. Their processor time includes the background work that follows them.
+async fn measure(cluster: &mut Cluster, clients: usize, puts: usize) -> Result<Measured> {
+    let measuring = cluster.measure_until(End::Calls(puts), Operation::Put, clients);
+    let mut measured = measuring.await?;
+    measured.work += cluster.settle().await / f64::from(u32::try_from(measured.count)?);
+    Ok(measured)
+}
 
 /// Measures both clusters in turn, and prints a table.
 pub(crate) async fn run(directory: &Path, rounds: usize) -> Result<()> {
     let mut few = Cluster::start(OURS.as_ref(), &[], &directory.join("few")).await?;
     let mut many = Cluster::start(OURS.as_ref(), &[], &directory.join("many")).await?;
     many.fill(MANY_KEYS).await?;
-    many.settle().await;
-    print_method(rounds, "Both clusters run this chapter's program", " keys");
+    for cluster in [&mut many, &mut few] {
+        measure(cluster, 64, WARM_UP).await?;
+    }
+    let method = format!("Both clusters run this chapter's program, warmed up with {WARM_UP} puts");
+    print_method(rounds, &method, " keys");
     println!("measured,{MANY_KEYS} keys,{KEYS} keys,ratio");
-    for (clients, seconds) in LOADS {
-        let time = Duration::from_secs(seconds);
+    for (clients, puts) in LOADS {
         let mut results = [Vec::new(), Vec::new()];
         for _ in 0..rounds {
             for (cluster, results) in [&mut many, &mut few].into_iter().zip(&mut results) {
-                results.push(cluster.measure_for(time, Operation::Put, clients).await?);
-                cluster.settle().await;
+                results.push(measure(cluster, clients, puts).await?);
             }
         }
         let print = |name: &str, value: fn(&Measured) -> f64, unit: &str| {
