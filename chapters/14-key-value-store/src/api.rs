@@ -243,6 +243,7 @@ pub struct Event {
     /// The key before the change. `None` if it did not exist, or if that version was compacted. The
     /// previous values of one revision are limited to 64 MiB in total. So this field is also `None`
     /// for the change that exceeds the limit, and for all later changes in that revision.
+    /// [`Reader::bare_events`](crate::Reader::bare_events) may leave out any previous value.
     pub prev_kv: Option<KeyValue>,
     /// Whether the key was deleted.
     pub is_delete: bool,

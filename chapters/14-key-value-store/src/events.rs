@@ -64,7 +64,8 @@ impl View {
     }
 
     /// Reads the previous values that `events` lack, unless they were compacted. The events must be
-    /// in the order of their revisions, and no newer than this view.
+    /// in the order of their revisions, and no newer than this view. The [limit](Event::prev_kv) for
+    /// each revision counts only these events.
     ///
     /// Stops at the end of a revision once the previous values have reached `max_bytes`. Returns the
     /// number of events that it has handled, which includes at least the first revision.
@@ -75,7 +76,8 @@ impl View {
             let mut kept = Previous::default();
             for event in events {
                 let revision = event.kv.mod_revision;
-                if event.lacks_previous() && revision > self.compacted.unwrap_or(0) {
+                let is_available = revision > self.compacted.unwrap_or(0);
+                if event.lacks_previous() && is_available && kept.has_room() {
                     event.prev_kv = self.state.get(&event.kv.key, revision - 1)?;
                 }
                 event.prev_kv = event.prev_kv.take().and_then(|kv| kept.keep(kv));

@@ -19,7 +19,7 @@ const MAX_PREVIOUS_BYTES: usize = 64 << 20;
 const MAX_PREVIOUS_IN_REVISION: usize = 64 << 20;
 
 /// Decides which changes of a revision keep their previous values. The result depends only on the
-/// changes and their order, so that watchers get the same events from all members.
+/// values that it is given, and on their order.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Previous {
     bytes: usize,
@@ -31,7 +31,12 @@ impl Previous {
     /// [`MAX_PREVIOUS_IN_REVISION`].
     pub(crate) fn keep(&mut self, kv: KeyValue) -> Option<KeyValue> {
         self.bytes = self.bytes.saturating_add(kv.value.len());
-        (self.bytes <= MAX_PREVIOUS_IN_REVISION).then_some(kv)
+        self.has_room().then_some(kv)
+    }
+
+    /// Whether [`keep`](Previous::keep) may still accept a value.
+    pub(crate) fn has_room(self) -> bool {
+        self.bytes <= MAX_PREVIOUS_IN_REVISION
     }
 }
 

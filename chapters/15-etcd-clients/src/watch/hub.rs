@@ -42,6 +42,8 @@ struct Shared {
     table: Mutex<Table>,
     reader: Reader,
     readers: Semaphore,
+    /// Like `readers`, but for previous values, so that live watches do not wait for the history.
+    previous_readers: Arc<Semaphore>,
     /// Tells the hub's task that a stream was opened.
     subscribed: watch::Sender<()>,
 }
@@ -60,6 +62,7 @@ impl Hub {
             table: Mutex::new(Table::new(revision, limits)),
             reader,
             readers: Semaphore::new(READERS),
+            previous_readers: Arc::new(Semaphore::new(READERS)),
             subscribed: watch::Sender::default(),
         });
         let subscribed = shared.subscribed.subscribe();
@@ -226,7 +229,7 @@ impl Subscription {
     /// early.
     ///
     /// # Errors
-    /// Fails if the history cannot be read.
+    /// Fails if the history or a previous value cannot be read.
     pub async fn next(&mut self) -> io::Result<News> {
         loop {
             if let Some(completing) = &mut self.completing {
@@ -246,7 +249,8 @@ impl Subscription {
                     if !self.bare.contains(&watch) && events.iter().any(Event::lacks_previous) =>
                 {
                     let reader = self.shared.reader.clone();
-                    self.completing = Some(Completing::new(reader, watch, events));
+                    let readers = Arc::clone(&self.shared.previous_readers);
+                    self.completing = Some(Completing::new(reader, readers, watch, events));
                     continue;
                 }
                 Some(news) => {

@@ -1,11 +1,14 @@
 //! Adds previous values to the events of a watch.
 //!
 //! These values may have to come from the disk. So each stream reads its own, just before it sends
-//! the events, and neither writes nor other streams wait for it.
+//! the events. Writes never wait for this, and neither do streams that need no previous values.
 
+use std::collections::VecDeque;
 use std::io;
+use std::sync::Arc;
 
-use ch14_key_value_store::api::Event;
+use ch14_key_value_store::api::{Event, Revision};
+use tokio::sync::Semaphore;
 use tokio::task::{JoinHandle, spawn_blocking};
 
 use super::{Reader, WatchId};
@@ -15,46 +18,75 @@ use super::{Reader, WatchId};
 /// of the mailbox is not enough.
 const PART: usize = 1 << 20;
 
+/// The number of events after which a part ends, together with the current revision.
+const EVENTS: usize = 256;
+
 /// Events of one watch that wait for their previous values.
 pub(super) struct Completing {
     pub(super) watch: WatchId,
     reader: Reader,
-    waiting: Vec<Event>,
-    /// The read in progress. It returns the waiting events, and how many of them are complete.
-    reading: Option<JoinHandle<(Vec<Event>, io::Result<usize>)>>,
+    /// Limits the reads of all streams together, so that they cannot occupy all blocking threads.
+    readers: Arc<Semaphore>,
+    waiting: VecDeque<Event>,
+    /// The read in progress. It returns the next part.
+    reading: Option<JoinHandle<io::Result<Vec<Event>>>>,
 }
 
 impl Completing {
-    pub(super) fn new(reader: Reader, watch: WatchId, events: Vec<Event>) -> Self {
+    pub(super) fn new(
+        reader: Reader,
+        readers: Arc<Semaphore>,
+        watch: WatchId,
+        events: Vec<Event>,
+    ) -> Self {
         Completing {
             watch,
             reader,
-            waiting: events,
+            readers,
+            waiting: events.into(),
             reading: None,
         }
     }
 
     /// Whether no events are left.
     pub(super) fn is_done(&self) -> bool {
-        self.waiting.is_empty() && self.reading.is_none()
+        self.waiting.is_empty()
     }
 
-    /// Returns the next part of the events, in whole revisions. Cancel safe.
+    /// Returns the next part of the events, in whole revisions. If the future fails or is dropped,
+    /// the events stay here for the next call.
     pub(super) async fn next(&mut self) -> io::Result<Vec<Event>> {
-        let reading = self.reading.get_or_insert_with(|| {
-            let (reader, mut events) = (self.reader.clone(), std::mem::take(&mut self.waiting));
-            spawn_blocking(move || {
-                let done = reader
-                    .view()
-                    .and_then(|view| view.add_previous(&mut events, PART));
-                (events, done)
-            })
-        });
+        let reading = match &mut self.reading {
+            Some(reading) => reading,
+            None => {
+                let permit = Arc::clone(&self.readers).acquire_owned().await;
+                let permit = permit.map_err(io::Error::other)?;
+                let (reader, mut events) = (self.reader.clone(), self.first_revisions());
+                self.reading.insert(spawn_blocking(move || {
+                    // The read goes on if its watch is cancelled, so it must keep the permit.
+                    let _permit = permit;
+                    let done = reader.view()?.add_previous(&mut events, PART)?;
+                    events.truncate(done);
+                    Ok(events)
+                }))
+            }
+        };
         let read = reading.await;
         self.reading = None;
-        let (events, done) = read.map_err(io::Error::other)?;
-        self.waiting = events;
-        Ok(self.waiting.drain(..done?).collect())
+        let part = read.map_err(io::Error::other)??;
+        self.waiting.drain(..part.len());
+        Ok(part)
+    }
+
+    /// Copies the first [`EVENTS`] events, and the rest of the last one's revision.
+    fn first_revisions(&self) -> Vec<Event> {
+        let last = self.waiting.get(EVENTS - 1);
+        let last = last.map_or(Revision::MAX, |event| event.kv.mod_revision);
+        let events = self
+            .waiting
+            .iter()
+            .take_while(|event| event.kv.mod_revision <= last);
+        events.cloned().collect()
     }
 }
 
@@ -117,6 +149,22 @@ mod tests {
         events.watch(0, Keys::all(), 7).expect("there are few");
         for keys in [&["a", "b"][..], &["c", "d"], &["e"]] {
             assert_eq!(next(&mut events).await, all(keys, Some(OLD)));
+        }
+    }
+
+    #[tokio::test]
+    async fn a_failed_read_keeps_the_events_and_frees_its_permit() {
+        let (store, _) = overwritten();
+        let reader = store.reader();
+        let changes = reader.bare_events(7, 0).expect("it is in memory");
+        let events = changes.expect("it is recent")[0].events.clone();
+        let readers = Arc::new(Semaphore::new(1));
+        let mut completing = Completing::new(reader, readers, 0, events);
+        drop(store);
+        for _ in 0..2 {
+            let error = completing.next().await.expect_err("the store is closed");
+            assert_eq!(error.kind(), io::ErrorKind::NotConnected);
+            assert!(!completing.is_done());
         }
     }
 
