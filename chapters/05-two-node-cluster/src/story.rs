@@ -1,5 +1,5 @@
-//! What `cargo run -p ch05-two-node-cluster` prints: a second node joins the first, once driven by
-//! hand and once with threads.
+//! What `cargo run -p ch05-two-node-cluster` prints: a second node joins the first. The nodes are
+//! driven by hand in the first run, and by threads in the second.
 
 use std::io::Write;
 use std::time::Duration;
