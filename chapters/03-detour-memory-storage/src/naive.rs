@@ -17,7 +17,7 @@ type Refusal = StorageError<Infallible>;
 /// The whole log, including compacted entries, plus the snapshot and compaction indexes.
 #[derive(Clone, Debug)]
 pub struct Naive {
-    /// The entry at index `i` is `all[i]`. `all[0]` comes before the first entry.
+    /// The entry at index `i` is `all[i]`. Indexes start at 1, so `all[0]` is a placeholder.
     all: Vec<Entry>,
     snapshot: Index,
     compacted: Index,

@@ -192,7 +192,7 @@ impl Proposals {
     // ANCHOR: applied
     pub fn applied(&mut self, entry: &Entry) {
         let is_change = matches!(entry.payload, Payload::ConfChange(_));
-        // Entries are applied in order, so `up_to` returns only proposals at this index.
+        // Earlier calls handled all lower indexes, so `up_to` returns only proposals at this index.
         for ((_, term), waiting) in self.up_to(entry.index) {
             waiting.promise.keep(if term != entry.term {
                 Outcome::Replaced

@@ -20,9 +20,9 @@ enum Part {
     Threads,
 }
 
-/// The `main` function of a chapter with the option `--threads`. If the option is given, it calls
-/// `threads`, which prints only the last part of the story. Otherwise, it calls `whole`. The exit
-/// code is 2 for an invalid command line and 1 for any other error.
+/// The `main` function of a chapter with the option `--threads`. With that option, this function
+/// calls `threads`, which prints only the last part of the story. Otherwise, it calls `whole`. The
+/// exit code is 2 for an invalid command line and 1 for any other error.
 pub fn main(package: &str, about: &str, whole: Story, threads: Story) -> ExitCode {
     let request = parse(std::env::args_os().skip(1));
     run(package, request, |request, out| match request {

@@ -1,9 +1,9 @@
 //! Chapter 5's node, with snapshots (section 7 of the paper).
 //!
 //! Four rules keep snapshots safe. A snapshot covers applied entries only. It includes the
-//! configuration as of its last entry. Only entries that a snapshot covers are discarded. And the
-//! node reports to its engine whether a snapshot was delivered; without that report, a lost
-//! snapshot is never sent again.
+//! configuration as of its last entry. Only entries that a snapshot covers are discarded. And a
+//! node that sends a snapshot reports to its engine whether the snapshot was delivered; without
+//! that report, a lost snapshot is never sent again.
 
 use std::fmt;
 

@@ -110,7 +110,7 @@ fn lose(seed: u64, out: &mut dyn Write) -> Result<()> {
 }
 // ANCHOR_END: lose
 
-/// Runs the same nodes again, each in its own thread.
+/// Repeats the compaction and the join in a new cluster, with a thread for each node.
 // ANCHOR: with_threads
 pub fn tell_threads(seed: u64, out: &mut dyn Write) -> Result<()> {
     writeln!(out, "With a thread for each node:")?;

@@ -137,7 +137,7 @@ fn price(seed: u64, pace: u64) -> Result<Price> {
 }
 // ANCHOR_END: price
 
-/// Runs a thread for each node. Two nodes add ten thousand numbers, and a third one joins.
+/// Runs a thread for each node. Two nodes add ten thousand numbers, and a third node joins.
 // ANCHOR: in_volume
 pub fn tell_threads(seed: u64, out: &mut dyn Write) -> Result<()> {
     let mut random = StdRng::seed_from_u64(seed);

@@ -96,7 +96,7 @@ impl Defect for SendsFirst {
     }
 }
 
-/// Sends each message while the storage still holds the old hard state.
+/// Restores the old hard state while it sends a message, as if the new one were not written yet.
 struct TooEarly<'a> {
     post: &'a mut dyn Post,
     storage: MemoryStorage,

@@ -45,7 +45,7 @@ impl fmt::Display for Failure {
         let Failure {
             seed, time, steps, ..
         } = self;
-        // After a panic, the time is unknown. The replay shows it.
+        // After a panic, `steps` is 0 and the time is unknown. A replay shows the time.
         match steps {
             0 => writeln!(f, "seed {seed}")?,
             _ => writeln!(f, "seed {seed}, at {time} of virtual time, step {steps}")?,

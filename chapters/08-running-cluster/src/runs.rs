@@ -12,7 +12,7 @@ use crate::{Failure, Property, Setting, Simulated, Simulation, Violation};
 /// The counters of one run, or their sums over several runs.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Totals {
-    /// Runs.
+    /// The number of runs.
     pub runs: u64,
     /// Events that happened.
     pub steps: u64,
