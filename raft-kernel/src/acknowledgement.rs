@@ -1,8 +1,8 @@
 //! Handling acknowledgements from the node's own storage and state machine.
 //!
 //! An acknowledgement can be late: the term may have changed, or the entries may have been
-//! replaced. A late acknowledgement must not make the node believe that the new entries are
-//! durable.
+//! replaced. A late acknowledgement must not make the node believe that the replacement entries
+//! are durable.
 //!
 //! Comments that say "trap N" refer to the table of known Raft bugs in `tests/claims/traps.rs`.
 

@@ -23,8 +23,8 @@ pub struct Config {
     ///
     /// The same seed and the same inputs produce the same outputs. All nodes of a cluster can use
     /// the same seed, because it is combined with the node's id. A node that serves reads should
-    /// use a different seed after each restart. Otherwise, it could mistake a response to an
-    /// earlier read for the response to a new one.
+    /// use a different seed after each restart. Otherwise, it could mistake a response to a read
+    /// from before the restart for the response to a new one.
     pub seed: u64,
     /// The minimum election timeout in ticks. The actual timeout is randomized between this value
     /// and twice this value (paper, section 5.2).
@@ -51,9 +51,9 @@ pub struct Config {
     /// healthy disk.
     ///
     /// Unresponsive storage also keeps a node from starting an election, because the node's own
-    /// vote would be stored too late. This rule applies after `write_timeout` or after
-    /// `election_ticks`, whichever is shorter. With `Never`, unresponsive storage neither makes a
-    /// leader step down nor prevents an election.
+    /// vote would be stored too late. This rule applies once storage has been unresponsive for
+    /// `write_timeout` or `election_ticks`, whichever is shorter. With `Never`, unresponsive
+    /// storage neither makes a leader step down nor prevents an election.
     pub write_timeout: WriteTimeout,
     /// When a leader sends new entries to its followers.
     pub append_messages: AppendMessages,

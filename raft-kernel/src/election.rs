@@ -265,8 +265,9 @@ impl<S: Storage> Raft<S> {
 
     /// Responds to a request for a vote or a pre-vote (paper, figure 2, `RequestVote`).
     ///
-    /// Learners vote, too. This is deliberate: the node may have been promoted to a voter without
-    /// knowing it yet (trap 20). Candidates count only the votes of voters.
+    /// A learner is not a voter, but it grants votes too. This is deliberate: the node may have
+    /// been promoted to a voter without knowing it yet (trap 20). Candidates count only the votes
+    /// of voters.
     #[cold]
     // ANCHOR: answer_vote
     pub(crate) fn handle_vote_request(

@@ -66,7 +66,7 @@ impl<S: Storage> RaftLog<S> {
         Ok(RaftLog {
             storage,
             unstable: Unstable::new(last + 1),
-            // Only applied entries are compacted, so they were committed.
+            // Compacted entries must have been applied, and therefore committed.
             committed: first - 1,
             applying: first - 1,
             applied: first - 1,

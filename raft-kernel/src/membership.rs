@@ -80,7 +80,7 @@ impl<S: Storage> Raft<S> {
         while low <= to {
             let page = self.log.slice(low, to + 1, PAGE)?;
             for change in page.iter().filter_map(|entry| entry.conf_change()) {
-                // All nodes ignored an invalid change when it was first applied, so ignore it
+                // If the change is invalid, all nodes ignored it the first time, so ignore it
                 // again.
                 match self.apply_conf_change(change) {
                     Ok(_) | Err(Error::ConfChange(_)) => {}

@@ -173,7 +173,8 @@ impl Progress {
 
     /// Returns `true` if `commit` must be sent to the follower immediately, instead of with the
     /// next message. A new commit index must be sent immediately as long as `sent_commit` is below
-    /// `urgent`, or below the index that a client of the follower is waiting for.
+    /// `urgent` (the highest index whose commit must be announced immediately), or below the index
+    /// that a client of the follower is waiting for.
     pub(crate) fn lacks_commit(&self, commit: Index, urgent: Index) -> bool {
         commit > self.sent_commit && self.sent_commit < urgent.max(self.awaited_index)
     }

@@ -27,8 +27,8 @@ use crate::storage::Storage;
 /// # Errors
 /// No input makes the node panic. After most errors, the input had no effect and the node
 /// continues. After a [fatal](Error::is_fatal) error, the node has stopped, and further calls
-/// return [`Error::Stopped`]. A node that cannot trust its storage or its own state must not vote
-/// or acknowledge anything.
+/// return [`Error::Stopped`]. Stopping is necessary because a node that cannot trust its storage or
+/// its own state must not vote or acknowledge anything.
 ///
 /// # Example
 /// ```

@@ -4,7 +4,7 @@
 //! same inputs and check the same properties.
 
 #[path = "../../tests/hostile/mod.rs"]
-#[allow(dead_code)] // Only the engine's tests use the rest.
+#[allow(dead_code)] // Parts of this module are used only by the engine's tests.
 mod hostile;
 
 use hostile::attack::Attack;

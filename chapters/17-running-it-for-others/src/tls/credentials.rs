@@ -121,7 +121,7 @@ impl Credentials {
         Ok(credentials)
     }
 
-    /// Returns credentials for the client port that share this certificate. Both ports switch to
+    /// Returns credentials that use this same certificate for the client port. Both ports switch to
     /// new files together.
     #[must_use]
     pub fn for_clients(&self) -> Self {

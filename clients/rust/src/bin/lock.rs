@@ -58,7 +58,8 @@ async fn lock(client: &mut Client) -> Result<Lock, Error> {
         .await?;
     let key = locked.key().to_vec();
     let found = client.get(key.clone(), None).await?;
-    // If the key is gone, the lease has already expired. No key has the revision -1.
+    // If the key is gone, the lease has already expired. No key has the revision -1, so every
+    // write with that token is rejected.
     let token = found.kvs().first().map_or(-1, KeyValue::create_revision);
     Ok(Lock { key, lease, token })
 }
