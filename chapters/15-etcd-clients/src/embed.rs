@@ -55,8 +55,8 @@ const INTRODUCTION: Duration = Duration::from_secs(2);
 /// How long shutdown waits for reads that are in progress.
 const CLOSING: Duration = Duration::from_secs(30);
 
-/// A member saves its state after this many bytes of log entries, even if it has not reached
-/// [`Settings::snapshot_entries`].
+/// A member saves its state after this many bytes of log entries, even if the number of entries has
+/// not reached [`Settings::snapshot_entries`].
 const SAVED_BYTES: u64 = 16 << 20;
 
 /// The maximum number of log entries to keep for members that are slightly behind.
@@ -87,8 +87,8 @@ pub struct Settings {
     /// a cluster.
     pub join: Vec<String>,
     /// The peer addresses of the other initial members, if this member creates the cluster. If one
-    /// of them already belongs to a cluster, this member has probably lost its data. It then
-    /// refuses to start, to avoid creating a second cluster.
+    /// of them already belongs to a cluster, this member has probably lost its data. This member
+    /// then refuses to start, to avoid creating a second cluster.
     pub create_with: Vec<String>,
     /// The interval of the leader's heartbeats. If no heartbeat arrives for ten to twenty
     /// intervals, the other members elect a new leader.
@@ -351,9 +351,9 @@ async fn start_node<T: Transport>(
         .listen(&settings.peers)
         .tick(settings.heartbeat)
         .patience(PATIENCE)
-        // This state machine stores its own state, and saves whenever the node tells it to. So the
-        // node takes no periodic snapshots, and only the last argument of `snapshots` matters: how
-        // many entries to keep.
+        // This state machine writes its own state to disk whenever the node tells it to save. So
+        // the node takes no periodic snapshots, and only the last argument of `snapshots` matters:
+        // how many entries to keep.
         .saves(settings.snapshot_entries, SAVED_BYTES)
         .snapshots(
             settings.snapshot_entries,

@@ -49,7 +49,8 @@ impl Site {
             return self.calls.answer(request).await;
         }
         // ANCHOR_END: grpc
-        // This future is large. Without the box, every gRPC call would allocate and copy its space.
+        // This future is large. Without the box, it would be part of the future of `answer`, so
+        // every gRPC call would allocate and copy that much memory too.
         Box::pin(self.answer_plain_http(request)).await
     }
 

@@ -10,7 +10,7 @@
 //! | [`proto`], [`convert`], [`problem`] | etcd's messages and errors |
 //! | [`services`], [`calls`], [`metrics`] | what all gRPC calls have in common |
 //! | [`server`], `authority`, [`http`], [`gateway`] | the client port |
-//! | [`embed`], [`client`], [`backup`] | starts members, also for other programs |
+//! | [`embed`], [`client`], [`backup`] | starting members, also from other programs |
 //! | [`cli`], [`running`], [`demo`] | the program |
 
 pub mod auth;

@@ -2,7 +2,8 @@
 
 use std::process::ExitCode;
 
-// The allocator of glibc keeps freed memory separately for each thread that applies commands.
+// Use mimalloc to save memory: glibc's allocator keeps freed memory separately for each thread that
+// applies commands.
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 

@@ -54,7 +54,7 @@ pub fn has_no_space(records: &Records) -> bool {
 }
 
 fn decode(record: &Bytes) -> Vec<pb::AlarmMember> {
-    // All members write this record with the same code, so it can be decoded.
+    // Decoding should not fail, because all members encode this record in the same way.
     pb::AlarmResponse::decode(record.clone()).map_or_else(|_| Vec::new(), |list| list.alarms)
 }
 

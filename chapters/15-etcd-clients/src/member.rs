@@ -43,7 +43,7 @@ impl From<Arc<Shared>> for Member {
 }
 
 impl Member {
-    /// Wraps a running node. It should have been built with [`PATIENCE`].
+    /// Wraps a running node. The node should have been built with [`PATIENCE`].
     ///
     /// # Errors
     /// Fails if the node has stopped.

@@ -30,12 +30,12 @@ pub fn stopped() -> Status {
     Status::unavailable("etcdserver: server stopped")
 }
 
-/// The alarm for the maximum size of the database is active.
+/// The `NOSPACE` alarm is active: a member has no space left.
 pub fn no_space() -> Status {
     Status::resource_exhausted("etcdserver: mvcc: database space exceeded")
 }
 
-/// A range has an unknown sort order or sort target.
+/// A range request has an unknown sort order or sort target.
 pub fn invalid_sort() -> Status {
     Status::invalid_argument("etcdserver: invalid sort option")
 }

@@ -9,9 +9,9 @@ use tokio::runtime::{self, Runtime};
 use crate::client::peers_of;
 use crate::embed::{Server, Settings, has_member};
 
-/// Runs a member until Ctrl-C or SIGTERM. If the member is new, it joins the cluster that serves
-/// clients at the address `join`. The member serves its own clients on `listener`, or on the
-/// addresses in `settings` if `listener` is `None`.
+/// Runs a member until Ctrl-C or SIGTERM. If the member is new, it joins the cluster through
+/// `join`, the client address of an existing member. This member serves clients on `listener`, or
+/// on the addresses in `settings` if `listener` is `None`.
 ///
 /// # Errors
 /// Returns a message that explains why the member could not start or continue.

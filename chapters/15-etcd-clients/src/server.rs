@@ -226,7 +226,7 @@ mod tests {
         let mut client = TcpStream::connect(&address)
             .await
             .expect("the server accepts");
-        // "P" may also begin the preface of HTTP/2.
+        // Send the "P" of "POST" on its own, because the HTTP/2 preface also begins with "P".
         for part in [
             "P",
             "OST / HTTP/1.1\r\nhost: a\r\nconnection: close\r\n\r\n",

@@ -1,8 +1,8 @@
 //! The replicated state: the store of chapter 14, and what etcd's API needs besides the keys.
 //!
-//! The additional data is a small set of named *records*: users and roles, alarms, names and
-//! addresses of members. The records are saved together with the keys and included in snapshots,
-//! but have no revisions.
+//! The additional data is a small set of named *records*: users and roles, alarms, and the members'
+//! names and addresses. The records are saved together with the keys and included in snapshots, but
+//! have no revisions.
 
 use std::collections::BTreeMap;
 use std::io::{self, Read};
@@ -19,7 +19,7 @@ use tokio::sync::watch;
 use crate::auth;
 use crate::lease::{self, LeaseCommand, LeaseOutput, Leases, SharedClocks};
 
-/// The maximum size of a record with its name, in bytes.
+/// The maximum size of a record, including its name, in bytes.
 pub const MAX_RECORD: usize = 1 << 20;
 
 /// The maximum number of records.
@@ -83,7 +83,7 @@ impl From<api::Command> for Command {
 /// [`Member::update`](crate::member::Member::update).
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Extra {
-    /// Applies the change only if these records still have these values. `None` means that the
+    /// The change is applied only if these records still have these values. `None` means that the
     /// record does not exist.
     pub expected: Vec<(String, Option<Bytes>)>,
     /// The new values. `None` deletes the record.
@@ -170,7 +170,7 @@ impl State {
         })
     }
 
-    /// Reads the keys, on any thread.
+    /// Returns a reader for the keys. The reader can be used on any thread.
     pub fn reader(&self) -> Reader {
         self.store.reader()
     }

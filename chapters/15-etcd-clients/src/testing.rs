@@ -42,7 +42,8 @@ pub(crate) async fn cluster(size: usize) -> (Vec<Member>, Vec<TempDir>) {
     (members, directories)
 }
 
-/// Starts a member with the data in `directory`, or a new one that joins the cluster of `first`.
+/// Starts a member with its data in `directory`. If `first` is given, a new member joins the
+/// cluster of `first`.
 pub(crate) async fn start(directory: &Path, first: Option<&Member>) -> Member {
     let mut node = Node::open(directory).patience(PATIENCE);
     if let Some(first) = first {

@@ -8,8 +8,8 @@ use super::Server;
 use crate::problem;
 
 impl Server {
-    /// Delivers a Raft message to this member, as if it had arrived from another one. Returns once
-    /// the message is queued. Responses go out through the member's own connections.
+    /// Delivers a Raft message to this member, as if it had arrived from another member. Returns
+    /// once the message is queued. Responses go out through the member's own connections.
     ///
     /// The member trusts the message, so it must come from a member of this cluster.
     ///

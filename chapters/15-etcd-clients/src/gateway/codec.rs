@@ -5,7 +5,7 @@ use prost_reflect::{DeserializeOptions, DynamicMessage, MessageDescriptor, Seria
 use tonic::Status;
 use tonic::codec::{Codec, DecodeBuf, Decoder, EncodeBuf, Encoder};
 
-/// The gRPC codec of a method that returns this message.
+/// The gRPC codec of a method. The field describes the method's response type.
 pub(super) struct Dynamic(pub(super) MessageDescriptor);
 
 impl Codec for Dynamic {

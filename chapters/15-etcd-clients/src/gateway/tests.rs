@@ -11,7 +11,7 @@ use crate::metrics::Metrics;
 use crate::proto::etcdserverpb::lease_server::{Lease, LeaseServer};
 use crate::proto::etcdserverpb::*;
 
-/// A service that returns parts of the requests.
+/// A service that echoes parts of each request in its response.
 struct Echo;
 
 type Answers = Pin<Box<dyn Stream<Item = Result<LeaseKeepAliveResponse, Status>> + Send>>;

@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 use ch14_key_value_store::api::LeaseId;
 
 /// The grace period added to a lease's time to live. The leader starts counting when it applies the
-/// grant or renewal, but the client starts a little later, when the response arrives.
+/// grant or renewal, but the client starts counting a little later, when the response arrives.
 const GRACE: Duration = Duration::from_millis(500);
 
 /// The remaining time of all leases.

@@ -33,8 +33,8 @@ pub use replicated::{LeaseCommand, LeaseOutput};
 pub(crate) use replicated::{Leases, RECORD, SharedClocks};
 pub(crate) use tasks::{Renewal, expire, renew, renewals};
 
-/// The minimum time to live, in seconds. A lease should outlast an election, which may take this
-/// long.
+/// The minimum time to live, in seconds. A lease should outlast a leader election, and an election
+/// may take this long.
 const MIN_TTL: i64 = 2;
 
 /// The maximum number of unanswered renewals per stream.
@@ -60,8 +60,8 @@ pub(crate) fn random_id() -> i64 {
     random.cast_signed().max(1)
 }
 
-/// Grants a lease with this time to live, in seconds, and returns its id. An `id` of 0 lets the
-/// member choose one.
+/// Grants a lease with a time to live of `ttl` seconds, and returns the lease's id. An `id` of 0
+/// lets the member choose one.
 pub async fn grant(member: &Member, id: LeaseId, ttl: i64) -> Result<LeaseGrantResponse, Status> {
     member.check_space()?;
     let ttl = ttl.max(MIN_TTL);

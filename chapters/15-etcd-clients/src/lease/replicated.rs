@@ -4,9 +4,9 @@
 //! lease. But before this command reaches the log, a client may renew the lease, or another leader
 //! may be elected. So a lease ends in two steps. First, the leader announces in the log which
 //! leases it will end. A lease that is renewed after this announcement stays alive. Second, once
-//! the leader has applied the announcement, it checks the remaining times again. They now reflect
-//! all renewals from before the announcement. The leader ends only the leases that are still
-//! expired.
+//! the leader has applied the announcement, it checks the remaining times again. These times now
+//! reflect all renewals from before the announcement. The leader ends only the leases that are
+//! still expired.
 //!
 //! Each new leader begins a new *epoch*, and this resets all leases to their full time to live.
 //! Commands from an earlier leader carry an old epoch, and have no effect.
@@ -33,8 +33,8 @@ pub(crate) const RECORD: &str = "leases";
 pub enum LeaseCommand {
     /// Resets these leases to their full time to live.
     Renew(Vec<LeaseId>),
-    /// Begins the epoch of a new leader. The epoch is identified by this number, which the leader
-    /// chooses at random.
+    /// Begins the epoch of a new leader. The field identifies the epoch: it is a number that the
+    /// leader chooses at random.
     Begin(u64),
     /// Announces the leases that will end next. The first field is the leader's epoch.
     Announce(u64, Vec<LeaseId>),
@@ -64,7 +64,7 @@ pub(crate) struct SharedClocks(Arc<Mutex<Clocks>>);
 
 impl SharedClocks {
     pub(crate) fn lock(&self) -> MutexGuard<'_, Clocks> {
-        // No method can leave the clocks in an invalid state.
+        // Ignore poisoning: no method can leave the clocks in an invalid state.
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

@@ -78,7 +78,8 @@ pub(crate) async fn renew(member: Weak<Shared>, mut renewals: Receiver<Renewal>)
     }
 }
 
-/// Ends leases while this member leads, until the last handle of the member is dropped.
+/// Ends expired leases whenever this member is the leader. Runs until the last handle of the member
+/// is dropped.
 pub(crate) async fn expire(member: Weak<Shared>) {
     let mut has_caught_up = false;
     let mut epoch = None;

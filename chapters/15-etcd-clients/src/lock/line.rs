@@ -52,8 +52,8 @@ impl Line {
     }
 
     /// Waits until the client is first in the line called `name`. Returns a revision at which the
-    /// client was first, and a `Place` that represents the client's key. If the client already had
-    /// a place, `value` replaces the value of its key.
+    /// client was first, and a `Place` that represents the client's key. If the client was already
+    /// in the line, `value` replaces the value of its key.
     ///
     /// The client leaves the line if the future is dropped, or if the place is dropped without a
     /// call to [`keep`](Place::keep). However, a client that was already first before this call
@@ -85,8 +85,8 @@ impl Line {
             if let Some(revision) = turn {
                 return Ok((revision, place));
             }
-            // The key is gone, for example because of an `Unlock`. So enter the line again. This
-            // fails if the client's own lease has ended.
+            // The key is gone, for example because of an `Unlock`. So enter the line again.
+            // Entering fails if the client supplied its own lease and that lease has ended.
         }
     }
 
@@ -184,7 +184,8 @@ impl Drop for Place {
         };
         let delete = delete_if(is_mine, self.key.clone());
         let member = self.member.clone();
-        // Without a runtime, the process is ending. The key is deleted when its lease ends.
+        // If there is no runtime, the process is exiting. In that case, the key is deleted when its
+        // lease ends.
         if let Ok(runtime) = Handle::try_current() {
             runtime.spawn(async move {
                 for _ in 0..ATTEMPTS {
@@ -268,7 +269,8 @@ pub(crate) fn delete_if(condition: Compare, key: Bytes) -> Command {
     })
 }
 
-/// Compares the revision that created a key. 0 means that the key does not exist.
+/// Returns a condition that compares the key's creation revision with `revision`. A creation
+/// revision of 0 means that the key does not exist.
 pub(crate) fn created(key: &Bytes, relation: Relation, revision: Revision) -> Compare {
     Compare {
         keys: one(key.clone()),
@@ -291,7 +293,7 @@ pub(crate) fn all(name: &Bytes) -> Keys {
     Keys { key, end }
 }
 
-/// The first place in a line.
+/// A range request for the first key in a line.
 pub(crate) fn oldest(name: &Bytes) -> Range {
     Range {
         keys: all(name),

@@ -1,4 +1,4 @@
-//! Writes small answers with one system call.
+//! Writes each small answer in a single system call.
 
 use std::io;
 use std::pin::Pin;

@@ -42,7 +42,8 @@ struct Shared {
     table: Mutex<Table>,
     reader: Reader,
     readers: Semaphore,
-    /// Like `readers`, but for previous values, so that live watches do not wait for the history.
+    /// Limits concurrent reads of previous values. It is separate from `readers`, so that live
+    /// watches do not wait behind reads of the history.
     previous_readers: Arc<Semaphore>,
     /// Tells the hub's task that a stream was opened.
     subscribed: watch::Sender<()>,
@@ -194,8 +195,8 @@ impl Subscription {
         self.stream.watch(table, watch, keys, next)
     }
 
-    /// Adds a watch like [`watch`](Self::watch), whose events may lack their previous values. This
-    /// can save a disk read for each event.
+    /// Adds a watch like [`watch`](Self::watch), except that the events may lack their previous
+    /// values. This can save a disk read for each event.
     ///
     /// # Errors
     /// Fails if there are too many watches.
@@ -205,7 +206,7 @@ impl Subscription {
         Ok(())
     }
 
-    /// Drops what this subscription holds for a watch outside the stream.
+    /// Drops the part of a watch's state that is kept outside `stream`.
     fn forget(&mut self, watch: WatchId) {
         self.bare.remove(&watch);
         self.completing.take_if(|it| it.watch == watch);

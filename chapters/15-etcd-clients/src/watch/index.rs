@@ -1,4 +1,4 @@
-//! Finds the watches for a key without checking all of them.
+//! Finds the watches for a key without checking every watch.
 //!
 //! Most watches are for one key, so a hash map finds them. The others are for ranges, which may
 //! overlap and contain each other. A map sorted by start key would find all ranges that start
