@@ -41,7 +41,7 @@ impl FromStr for Source {
     }
 }
 
-/// Returns the addresses that the sources name now, and the reasons why some may be missing. See
+/// Resolves the sources, and returns the addresses and the reasons why some may be missing. See
 /// [`resolve`] for `own`.
 pub(crate) async fn addresses(
     sources: &[Source],
@@ -98,7 +98,7 @@ fn parse_hosts(text: &str) -> Result<Vec<String>, String> {
 }
 
 /// Looks up `HOST:PORT`, and returns at least one address. If the name has both IPv4 and IPv6
-/// addresses, returns those of the same kind as `own`, by default IPv4.
+/// addresses, returns those in the address family of `own`, or IPv4 if `own` is `None`.
 pub(crate) async fn resolve(
     host: &str,
     own: Option<SocketAddr>,

@@ -28,7 +28,8 @@ pub(crate) async fn supervise<M: Machine>(
     let mut observer = Observer::new(period);
     let mut previous = Instant::now();
     let mut repairs = Vec::new();
-    // At most one repair is in progress. Reports continue while it waits for a majority.
+    // At most one repair is in progress. The report is still updated while the repair waits for a
+    // majority.
     let mut repairing = JoinSet::new();
     while let Some(status) = node.status().await {
         match repairing.try_join_next() {

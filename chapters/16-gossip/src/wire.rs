@@ -6,8 +6,8 @@
 //! ```
 //!
 //! The packet is encoded with `postcard`, and encrypted with ChaCha20-Poly1305. HKDF-SHA256 derives
-//! a new key for each packet from the shared key and the random salt. So no key is used twice, and
-//! the nodes need not coordinate their nonces.
+//! a new key for each packet from the shared key and the random salt. So no derived key is used
+//! twice, and the nodes need not coordinate their nonces.
 
 use std::fs::File;
 use std::hash::{BuildHasher, RandomState};

@@ -141,8 +141,8 @@ async fn start(
     Ok((server, gossip))
 }
 
-/// Opens the addresses of `--listen-{port}-urls`, and also returns their URLs. Uses `reserved`, if
-/// given, for the first address.
+/// Binds the addresses of `--listen-{port}-urls`, and returns the listeners and their URLs. Uses
+/// `reserved`, if given, for the first address.
 fn listen(
     port: &str,
     scheme: &str,

@@ -9,7 +9,7 @@ use raft_node::disk::RealDirectory;
 /// The file descriptors that are kept free for data files and for connections between members.
 const RESERVED: u64 = 768;
 
-/// Creates a directory that only its owner can enter, on Unix. An existing one stays as it is.
+/// Creates a directory. On Unix, only its owner can enter it. An existing directory stays as it is.
 pub(crate) fn create_private(directory: &Path) -> io::Result<()> {
     if directory.exists() {
         return Ok(());

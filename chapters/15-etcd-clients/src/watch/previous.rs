@@ -13,12 +13,13 @@ use tokio::task::{JoinHandle, spawn_blocking};
 
 use super::{Reader, WatchId};
 
-/// The size limit for the previous values in one part, in bytes. A part that reaches the limit
-/// still finishes the current revision. Small events can have large previous values, so the limit
-/// of the mailbox is not enough.
+/// Events are returned in parts. This is the size limit for the previous values in one part, in
+/// bytes. A part that reaches the limit still finishes the current revision. Small events can have
+/// large previous values, so the limit of the mailbox is not enough.
 const PART: usize = 1 << 20;
 
-/// The number of events after which a part ends, together with the current revision.
+/// The limit for the number of events in one part. A part that reaches the limit still finishes the
+/// current revision.
 const EVENTS: usize = 256;
 
 /// Events of one watch that wait for their previous values.
@@ -78,7 +79,7 @@ impl Completing {
         Ok(part)
     }
 
-    /// Copies the first [`EVENTS`] events, and the rest of the last one's revision.
+    /// Copies the first [`EVENTS`] events, and any more that are needed to complete a revision.
     fn first_revisions(&self) -> Vec<Event> {
         let last = self.waiting.get(EVENTS - 1);
         let last = last.map_or(Revision::MAX, |event| event.kv.mod_revision);

@@ -314,8 +314,8 @@ impl Table {
         }
     }
 
-    /// Skips the changes up to `revision`, which could not be distributed. The live watches have to
-    /// look for these changes in the history.
+    /// Skips the changes up to `revision`, because they could not be distributed. The live watches
+    /// have to look for these changes in the history.
     pub(super) fn skip(&mut self, revision: Revision) {
         if revision <= self.revision {
             return;

@@ -13,8 +13,8 @@ use crate::swim::{Liveness, View};
 pub struct Observer {
     period: Duration,
     term: Term,
-    /// The commit index at the previous observation. Under load, a healthy member is always a
-    /// little behind the current commit index.
+    /// The commit index at the previous observation. Members are compared with this index, because
+    /// under load even a healthy member is always a little behind the current commit index.
     commit: Index,
     members: BTreeMap<NodeId, Since>,
 }
@@ -28,8 +28,8 @@ struct Since {
 }
 
 impl Since {
-    /// A newly observed member is not ready until it answers and catches up. However, it does not
-    /// count as having been away for any time yet.
+    /// A newly observed member is not ready until it answers and catches up. However, its time
+    /// away starts at zero.
     const NEW: Since = Since {
         answered: Duration::MAX,
         caught_up: Duration::MAX,
@@ -38,7 +38,7 @@ impl Since {
 }
 
 impl Observer {
-    /// Creates an observer, which should be called several times in each gossip `period`.
+    /// Creates an observer. Call [`observe`](Self::observe) several times in each gossip `period`.
     pub fn new(period: Duration) -> Self {
         Observer {
             period,

@@ -1,7 +1,7 @@
 //! Liveness and readiness checks.
 //!
-//! The rule: liveness depends only on this process. If it depended on a majority, a supervisor
-//! would restart the healthy members during every outage.
+//! The rule: liveness depends only on this process. If it depended on a majority, a process
+//! supervisor would restart the healthy members during every outage.
 
 use std::time::Duration;
 

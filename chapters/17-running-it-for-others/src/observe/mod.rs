@@ -24,8 +24,8 @@ use requests::Requests;
 /// The pages for monitoring. They contain no keys or values.
 const PAGES: [&str; 4] = ["/livez", "/readyz", "/health", "/metrics"];
 
-/// Answers and measures the requests of a member. It exists before the member has started, because
-/// joining a cluster can take a long time.
+/// Answers and measures the requests of a member. It exists before the member has started, so that
+/// it can answer health checks while the member joins a cluster, which can take a long time.
 pub(crate) struct Monitor {
     started: OnceLock<(Member, Site)>,
     is_stopping: AtomicBool,
@@ -35,7 +35,8 @@ pub(crate) struct Monitor {
 }
 
 impl Monitor {
-    /// `directory` has the member's data. Requests that take at least `slow` are logged.
+    /// Creates a monitor for the member whose data is in `directory`. Requests that take at least
+    /// `slow` are logged.
     pub(crate) fn new(ports: [Connections; 2], directory: PathBuf, slow: Duration) -> Self {
         Monitor {
             started: OnceLock::new(),

@@ -105,7 +105,7 @@ impl Requests {
 }
 
 /// A request in progress. It is counted when it is dropped, not when it finishes. Otherwise, the
-/// slowest requests would be missed: their clients give up before they finish.
+/// slowest requests would be missed: their clients give up before the answer is ready.
 struct Measured<'r> {
     requests: &'r Requests,
     method: &'static str,
