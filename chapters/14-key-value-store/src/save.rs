@@ -56,8 +56,8 @@ impl Store {
 }
 
 /// Writes changes to the file early, so that the next save takes less time. Until that save, they
-/// are provisional: the file records which revision was saved last. Returns `false` if there are
-/// too few changes to be worth a transaction.
+/// are provisional: the file records which revision was saved last, and reopening the store deletes
+/// any newer changes. Returns `false` if there are too few changes to be worth a transaction.
 pub(crate) fn write_ahead(written: &mut Revision, shared: &Shared) -> io::Result<bool> {
     let view = shared.view();
     if view.revision - *written < view.state.write_ahead_size() {

@@ -170,8 +170,8 @@ pub fn bump_revision(mut snapshot: impl Read, amount: u64) -> io::Result<impl Re
 impl Store {
     /// Replaces the contents of the store with those of a snapshot. From then on,
     /// [`Reader`](crate::Reader)s see the new contents. The next [`save`](Store::save) makes these
-    /// contents durable. If the store is closed before that save, it reopens either empty or as it
-    /// was at the previous save, with the note of that save.
+    /// contents durable. If the store is closed before then, it reopens either empty or with the
+    /// contents and the note of the previous save.
     pub fn restore_over(self, from: &mut dyn Read) -> io::Result<Store> {
         let shared = self.shared;
         // End the background work on the old state. The new store starts its own.

@@ -90,8 +90,8 @@ impl State {
     }
 
     /// Adds a change to the newest layer. `kv` is `None` for a deletion. `prev_kv` is the state of
-    /// the key before the change. It is `None` for a new key, if the old value was not read, or if
-    /// the size limit of [`Previous`](crate::layer::Previous) is exceeded.
+    /// the key before the change. It is `None` if the key is new, if the old value was not read, or
+    /// if the size limit of [`Previous`](crate::layer::Previous) is exceeded.
     pub(crate) fn write(
         &self,
         place: Place,
@@ -140,7 +140,8 @@ impl State {
     // ANCHOR_END: get
 
     /// Reads a key like [`get`](State::get), but prefers a [`summary`](crate::summary) to the
-    /// change in the file. Also returns whether the result has its value, which a summary lacks.
+    /// change in the file. Also returns whether the result includes the key's value: a summary does
+    /// not.
     pub(crate) fn get_or_summary(
         &self,
         key: &Bytes,

@@ -21,7 +21,7 @@ use crate::state::{State, write};
 /// commands from a log, as `raft-node` does.
 pub struct Store {
     pub(crate) shared: Arc<Shared>,
-    /// The state with the changes that readers do not see yet.
+    /// The state, including the changes that readers do not see yet.
     pub(crate) next: View,
     /// Works on the file in the background.
     pub(crate) keeper: Keeper,
@@ -129,8 +129,8 @@ impl Store {
     }
     // ANCHOR_END: put
 
-    /// Reads the state of a key before a put. Also returns whether that state has its value, which
-    /// may be left out if the put does not need it.
+    /// Reads the state of a key before a put. Also returns whether that state includes the key's
+    /// value. The value may be left out if the put does not need it.
     fn overwritten_by(&self, put: &Put) -> io::Result<(Option<KeyValue>, bool)> {
         let (state, revision) = (self.state(), self.next_revision());
         if put.prev_kv || put.ignore_value {
@@ -160,7 +160,7 @@ impl Store {
     }
 
     /// Adds a change to the revision of the current command. `kv` is `None` for a deletion.
-    /// `has_value` says whether `previous` has its value.
+    /// `has_value` says whether `previous` includes the key's value.
     fn write(
         &mut self,
         key: Bytes,
@@ -174,8 +174,8 @@ impl Store {
         self.add(key, kv, old_lease, prev_kv);
     }
 
-    /// Adds a change. `prev_kv` is the state of the key before the change. It is `None` for a new
-    /// key, if the old value was not read, or if the size limit of [`Previous`] is exceeded.
+    /// Adds a change. `prev_kv` is the state of the key before the change. It is `None` if the key
+    /// is new, if the old value was not read, or if the size limit of [`Previous`] is exceeded.
     fn add(
         &mut self,
         key: Bytes,

@@ -6,8 +6,9 @@
 //! fit in the cache.
 //!
 //! A row of the table [`SUMMARIES`] is a block of up to [`BLOCK`] summaries, in the order of their
-//! changes. The row's key is the place of the last change that the block originally had. Each
-//! [`Summary`] is encoded with `postcard`, which needs one byte for a small number.
+//! changes. The row's key is the [`Place`] of the block's last change, and stays the same if that
+//! change's summary is removed. Each [`Summary`] is encoded with `postcard`, which needs one byte
+//! for a small number.
 //!
 //! The table only repeats data from the changes, which are immutable. So a summary cannot be out of
 //! date, and it is harmless if one is missing. This keeps the file compatible, in both directions,
@@ -29,7 +30,7 @@ use crate::record::damaged;
 /// a block on average.
 const BLOCK: usize = 64;
 
-/// The numbers of a key after a put. Revisions are stored as differences, which are usually small.
+/// The metadata of a key after a put. Revisions are stored as differences, which are usually small.
 #[derive(serde::Serialize, serde::Deserialize)]
 struct Summary {
     /// The revision in the row's key, minus the revision of this change.
@@ -42,7 +43,7 @@ struct Summary {
 }
 
 impl Summary {
-    /// Removes the first summary from the block with the key `last`. Returns the summary,
+    /// Removes the first summary from `block`, whose row has the key `last`. Returns the summary,
     /// and the place of its change.
     fn take(block: &mut &[u8], last: Place) -> io::Result<(Place, Summary)> {
         let summary: Summary;

@@ -38,7 +38,7 @@ struct Listed {
 /// Waits until that member has started.
 ///
 /// # Errors
-/// Fails if another program answers.
+/// Fails if the program that answers is not a member.
 pub async fn peers_of(client: &str) -> Result<Vec<String>, String> {
     peers_through(&Tcp, client).await
 }
@@ -46,7 +46,7 @@ pub async fn peers_of(client: &str) -> Result<Vec<String>, String> {
 /// Fetches the peer addresses like [`peers_of`], but opens the connection with `transport`.
 ///
 /// # Errors
-/// Fails if another program answers.
+/// Fails if the program that answers is not a member.
 pub async fn peers_through(
     transport: &impl Transport,
     client: &str,

@@ -88,11 +88,11 @@ pub async fn introduce(member: &Member, name: &str, client_urls: &[String]) -> R
         ..pb::Member::default()
     };
     // Members that were removed directly through `raft-node` leave their names behind, so delete
-    // these names. But a member can be missing from this node's configuration for two reasons: it
-    // has left, or this node has not yet applied the entry that adds it. Ids are assigned in
-    // increasing order, so members with lower ids were added before this node. Once the
-    // configuration contains this node, the entries that added those members have been applied too.
-    // If one of those members is missing at that point, it has left.
+    // the names of members that are missing from this node's configuration. But a member can be
+    // missing for two reasons: it has left, or this node has not yet applied the entry that adds
+    // it. Ids are assigned in increasing order, so members with lower ids were added before this
+    // node. Once the configuration contains this node, the entries that added those members have
+    // been applied too. If one of those members is missing at that point, it has left.
     let present = member.node().status().await.map(|status| status.members);
     let present = present.unwrap_or_default();
     let has_left = |id| id < own.id && present.contains_key(&own.id) && !present.contains_key(&id);

@@ -120,7 +120,7 @@ fn compare(compare: Compare) -> Result<api::Compare, Status> {
     let unknown = || Status::invalid_argument("etcdserver: invalid comparison");
     let result = CompareResult::try_from(compare.result).map_err(|_| unknown())?;
     let target = CompareTarget::try_from(compare.target).map_err(|_| unknown())?;
-    // A missing value, or one of another kind, counts as 0 or empty.
+    // A value that is missing, or whose kind does not match `target`, counts as 0 or empty.
     let property = match (target, compare.target_union) {
         (CompareTarget::Version, Some(TargetUnion::Version(it))) => Property::Version(it),
         (CompareTarget::Version, _) => Property::Version(0),
@@ -180,8 +180,8 @@ fn has_written(answer: &Answer) -> bool {
     }
 }
 
-/// The revision that each operation of a transaction reports: the previous revision before the
-/// first write, and the new revision from that write on.
+/// The revision that each operation of a transaction reports. Operations before the first write
+/// report the old revision. That write and all later operations report the new one.
 struct Revisions {
     before: i64,
     has_written: bool,

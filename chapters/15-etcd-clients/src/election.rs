@@ -167,13 +167,14 @@ impl Observer {
             let watched = events.watch_bare(0, all(&self.name), view.revision() + 1);
             watched.map_err(|full| Status::resource_exhausted(format!("etcdserver: {full}")))?;
             drop(view);
-            // If the history was compacted, continue with the current leader.
+            // If the history was compacted, `follow` returns, and the loop starts again with the
+            // current leader.
             self.follow(leader, &mut events).await?;
         }
     }
 
-    /// Follows the changes to the election's keys. Returns if the history that it needs has been
-    /// compacted.
+    /// Follows the changes to the election's keys. Returns `Ok` when the history that it needs has
+    /// been compacted.
     async fn follow(
         &mut self,
         mut leader: Option<KeyValue>,

@@ -1,4 +1,4 @@
-//! Summaries must save reads without changing any answer.
+//! Summaries must avoid reads of old values without changing any answer.
 
 use proptest::prelude::*;
 use redb::{ReadableDatabase, ReadableTableMetadata};

@@ -32,9 +32,9 @@ pub(super) struct Access {
 pub(super) struct User {
     /// The hash of the password. `None` if the user cannot log in with a password.
     pub(super) password: Option<String>,
-    /// The revision in which the password was set. Each token contains this revision. A token with
-    /// a different revision is invalid: it was issued for an earlier password, or to an earlier
-    /// user with this name.
+    /// The value of [`Access::revision`] when the password was set. Each token contains this
+    /// revision. A token with a different revision is invalid: it was issued for an earlier
+    /// password, or to an earlier user with this name.
     pub(super) since: u64,
     roles: BTreeSet<String>,
 }

@@ -1,7 +1,7 @@
 //! Ends the streams that were opened without a token, as soon as authentication is enabled.
 //!
-//! A stream may outlive its client's permissions, so checking them only when it opens is not
-//! enough.
+//! A stream may outlive its client's permissions, so checking the permissions only when the stream
+//! opens is not enough.
 
 use std::future::pending;
 use std::pin::Pin;

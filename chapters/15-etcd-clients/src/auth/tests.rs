@@ -137,7 +137,7 @@ async fn a_guarded_service_answers_only_what_the_caller_may_ask() {
         Code::PermissionDenied
     );
 
-    // etcd 3.5 does not check nested transactions.
+    // Unlike etcd 3.5, the guard also checks nested transactions.
     let run = |operation| TxnRequest {
         success: vec![RequestOp {
             request: Some(operation),

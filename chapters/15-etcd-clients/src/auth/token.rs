@@ -1,9 +1,9 @@
 //! Signs tokens, so that every member accepts them without having to store them.
 //!
-//! A token is `EXPIRY.SINCE.USER.SIGNATURE`. `SINCE` is the revision that set the user's password,
-//! and the signature is an HMAC-SHA256 (RFC 2104) of what comes before it. The user name and the
-//! signature are hex-encoded, because the token travels in gRPC metadata, which cannot hold
-//! arbitrary characters.
+//! A token is `EXPIRY.SINCE.USER.SIGNATURE`. `SINCE` is the value of [`Access::revision`] when the
+//! user's password was set, and the signature is an HMAC-SHA256 (RFC 2104) of what comes before it.
+//! The user name and the signature are hex-encoded, because the token travels in gRPC metadata,
+//! which cannot hold arbitrary characters.
 
 use std::fmt::Write;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
@@ -40,7 +40,7 @@ pub(super) fn verify(access: &Access, token: &str) -> Option<String> {
 }
 
 fn signature(access: &Access, content: &str) -> Hmac<Sha256> {
-    // HMAC pads shorter keys with zeros.
+    // Pad the key with zeros to SHA-256's block size, as HMAC itself would.
     let mut key = [0; 64];
     key[..access.key.len()].copy_from_slice(&access.key);
     let mut mac = Hmac::<Sha256>::new(&key.into());

@@ -1,7 +1,7 @@
 //! Checks each watch before its request reaches the service.
 //!
-//! A watch stream may outlive its client's permissions, so checking them only when it opens is not
-//! enough.
+//! A watch stream may outlive its client's permissions, so checking the permissions only when the
+//! stream opens is not enough.
 
 use bytes::{BufMut, Bytes, BytesMut};
 use http_body_util::StreamBody;
