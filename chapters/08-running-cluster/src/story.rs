@@ -12,7 +12,7 @@ pub enum Detail {
     /// Elections, faults, installed snapshots, and proposals that were replaced or have an unknown
     /// outcome.
     Events,
-    /// The same events, and every message.
+    /// Everything that [`Detail::Events`] shows, and every message.
     Messages,
 }
 

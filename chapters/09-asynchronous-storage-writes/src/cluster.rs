@@ -74,7 +74,8 @@ impl<M: StateMachine<Command: Clone>> Cluster<M> {
         self.members.get(&id).ok_or_else(missing)
     }
 
-    /// Stops a node, removes it from the cluster, and returns it.
+    /// Stops a node, removes it from this `Cluster`, and returns it. The Raft configuration does
+    /// not change.
     ///
     /// # Errors
     /// Fails if there is no such node. If the node has failed, returns its error.

@@ -1,7 +1,7 @@
 //! A simulated disk with write latency.
 //!
-//! Entries, votes and snapshots appear in the storage only when they are durable. So a reader never
-//! sees any that a crash could still erase.
+//! Entries, votes and snapshots appear in the storage only when they are durable. So code that
+//! reads the storage never sees an entry, a vote or a snapshot that a crash could still erase.
 
 use std::thread;
 use std::time::Duration;
@@ -41,8 +41,8 @@ pub struct SlowDisk {
 
 impl Disk for SlowDisk {
     fn write(&mut self, writes: &[Write<'_>]) -> Result<()> {
-        // Losing the commit index in a crash is harmless. So there is no delay if nothing else has
-        // changed.
+        // Losing the commit index in a crash is harmless. So there is no delay if only the commit
+        // index has changed.
         if writes.iter().any(Write::must_sync) {
             thread::sleep(self.delay);
         }

@@ -38,8 +38,8 @@ use ch05_two_node_cluster::{Lines, Replica, Tick, Watches};
 /// The limit for one call to [`take_more`]. It applies separately to messages and to requests.
 const BATCH: usize = 1024;
 
-/// Handles any other pending inputs, so that they share one `Ready` and one write: up to [`BATCH`]
-/// messages, a tick, and up to [`BATCH`] requests.
+/// Handles the inputs that are already waiting, so that they share one `Ready` and one write. It
+/// takes up to [`BATCH`] messages, a tick, and up to [`BATCH`] requests.
 // ANCHOR: take_more
 fn take_more<N: Replica>(node: &mut N, lines: &Lines<N>, watches: &mut Watches<N>) -> Result<()> {
     for message in lines.inbox.try_iter().take(BATCH) {

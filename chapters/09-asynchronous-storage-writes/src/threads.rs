@@ -3,8 +3,8 @@
 //! The two threads may block while they hand their results to the loop. But the loop never blocks
 //! while it hands a job to a thread, so there is no deadlock. If a thread's queue is full, the loop
 //! holds back the jobs that do not fit. Until there is room for those jobs, the loop accepts no
-//! messages or proposals, and takes no new `Ready` from the engine. This keeps its memory use
-//! bounded.
+//! messages or proposals, and takes no new `Ready` from the engine. This keeps the node's memory
+//! use bounded.
 
 use std::collections::VecDeque;
 use std::thread::{self, ScopedJoinHandle};

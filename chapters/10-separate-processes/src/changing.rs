@@ -235,7 +235,7 @@ impl<D: Disk, M: StateMachine> EventLoop<D, M> {
         why.is_some()
     }
 
-    /// If the node was permanently removed, returns the explanation to send to it.
+    /// If node `id` was permanently removed, returns the explanation to send to it.
     pub(crate) fn removal_of(&self, id: NodeId) -> Option<String> {
         let machine = self.node.machine();
         let former = machine.former().get(&id)?;

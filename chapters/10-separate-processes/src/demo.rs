@@ -70,8 +70,8 @@ impl Drop for NodeProcess {
     }
 }
 
-/// The commands that are typed after all three nodes have joined: the position of the node, the
-/// command, and the number of lines in the response.
+/// The commands that are typed after all three nodes have joined: the index of the node (its id
+/// minus 1), the command, and the number of lines in the response.
 const COMMANDS: [(usize, &str, usize); 4] = [
     (2, "propose 5", 1),
     (1, "peers", 3),

@@ -77,7 +77,7 @@ impl Forwarding {
         self.numbers.peek()
     }
 
-    /// Records that the next request was sent to `to`.
+    /// Records that a request was sent to `to`, with the number from [`Forwarding::next_request`].
     pub fn sent(&mut self, to: NodeId, answers: Vec<Answer>, deadline: u64) {
         self.sent_proposals += answers.len();
         let request = Sent {

@@ -214,9 +214,10 @@ pub async fn come_back(
             problems = asked.problems;
             let is_late = failed_rounds >= ROUNDS_BEFORE_WARNING;
             match asked.stranger {
-                // Other members of this node's own cluster may be about to start. So wait for
-                // several rounds before reporting that a contact belongs to another cluster. If
-                // asking again is useless, report it at once.
+                // Other members of this node's own cluster may be about to start, and one of them
+                // may then welcome this node. So wait for several rounds before reporting that a
+                // contact belongs to another cluster. If asking again is useless, report it at
+                // once.
                 Some(stranger) if !welcomed && !no_strangers && (asked.is_hopeless || is_late) => {
                     return Err(stranger);
                 }
@@ -263,7 +264,7 @@ fn log_failed_round(
 
 /// The other members that a returning node knows.
 struct Others<'a> {
-    /// The members in its log.
+    /// The other members that the node's log lists.
     named: BTreeSet<(&'a NodeId, &'a Address)>,
     /// The given contacts that are missing from the node's log, or have a different address there.
     new: BTreeSet<(&'a NodeId, &'a Address)>,
@@ -483,9 +484,9 @@ pub async fn answer(
     match decided.await {
         Err(_) => stopped(),
         Ok(JoinStep::Answer(answer)) => answer,
-        // The node is already a member but has not been told, so welcome it at once. The others may
-        // need its vote for an election or its acknowledgement for a commit, and the node sends
-        // neither until it has been welcomed.
+        // The joining node is already a member but has not been told, so welcome it at once. The
+        // others may need its vote for an election or its acknowledgement for a commit, and the
+        // node sends neither until it has been welcomed.
         Ok(JoinStep::NoLeader { is_member: true } | JoinStep::Moves(_)) if !has_cluster => {
             JoinAnswer::Welcome(cluster)
         }

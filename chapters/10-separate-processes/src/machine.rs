@@ -248,8 +248,8 @@ impl StateMachine for Sum {
     }
 
     fn snapshot(&self) -> Bytes {
-        // A member needs about 300 bytes at most, and there are at most 62 members. The total is
-        // far below the limit of the codec.
+        // A member needs about 300 bytes at most, and there are at most 62 members. So the
+        // snapshot is far below the size limit of the codec.
         if self.former.is_empty() {
             return encoded(self);
         }

@@ -78,7 +78,7 @@ impl EventLoop<MemoryStorage, Sum> {
         taken.expect("it is accepted");
     }
 
-    /// Waits for the end of a transfer, but does not process it yet.
+    /// Waits for the event that reports the end of a snapshot transfer, and returns it unprocessed.
     async fn end_of_transfer(&mut self) -> Event {
         loop {
             let delivery = self.inbox.recv().await.expect("the transport runs");
