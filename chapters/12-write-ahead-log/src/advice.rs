@@ -63,7 +63,7 @@ impl fmt::Display for Advice {
 }
 
 impl Advice {
-    /// The options of a new node that replaces this one.
+    /// The command-line options for a new node that replaces the damaged one.
     fn replacement(&self) -> String {
         let other = self.members.iter().find(|(id, _)| Some(**id) != self.node);
         match (self.node, other) {

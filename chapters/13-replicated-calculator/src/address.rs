@@ -16,8 +16,8 @@ fn is_in_host(byte: u8) -> bool {
     byte.is_ascii_alphanumeric() || b".-_[]:%".contains(&byte)
 }
 
-/// Whether a server at this address listens on all addresses of its machine. Other machines cannot
-/// connect to such an address.
+/// Whether this is a wildcard address, which makes a server listen on all addresses of its machine.
+/// Other machines cannot connect to the wildcard address itself.
 pub fn is_every_address(address: &str) -> bool {
     address.starts_with("0.0.0.0:") || address.starts_with("[::]:")
 }

@@ -21,7 +21,7 @@ pub enum Command {
     Subtract(i64),
 }
 
-/// The result would not fit into an `i64`, so the value stayed the same.
+/// The error for a command whose result would not fit into an `i64`. The value stays the same.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Overflow {
     /// The calculator's value, which the command left unchanged.

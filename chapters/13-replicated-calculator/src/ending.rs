@@ -22,7 +22,7 @@ pub async fn signal() {
     }
 }
 
-/// Waits until standard input ends. This also happens when the process at its other end exits.
+/// Waits until standard input ends. If the input is a pipe, it also ends when the writer exits.
 pub async fn end_of_input() {
     let (ended, has_ended) = oneshot::channel::<()>();
     // Read in a thread. With a task, the runtime would wait at shutdown for the read to finish, and

@@ -27,7 +27,7 @@ const NO_LEADER: &str = "No leader is responding. Use /status to check that this
                          a majority of the members.";
 
 // ANCHOR: routes
-/// A node of the cluster. `Once` lets clients safely repeat a request that has a key.
+/// A node of the cluster. `Once` lets clients safely repeat a request that has an idempotency key.
 pub type CalculatorNode = Node<Once<Calculator>>;
 
 /// Returns the routes. They are the same on every node.

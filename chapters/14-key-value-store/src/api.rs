@@ -3,8 +3,9 @@
 //! They follow etcd's data model. Every write creates a new *revision* of the whole store, and each
 //! key remembers the revision that created it and the revision that last changed it.
 //!
-//! Members write [`Command`]s to their logs. So a new version of this program may add variants at
-//! the end of an enum, but must not change or reorder the existing ones.
+//! Members write [`Command`]s to their logs, and the encoding identifies a variant by its position.
+//! So a new version of this program may add variants at the end of an enum, but must not change or
+//! reorder the existing ones.
 
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};

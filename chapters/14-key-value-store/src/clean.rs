@@ -21,8 +21,8 @@ pub(crate) struct Cleaning {
     next: Place,
 }
 
-/// Examines up to [`STEP`] more compacted changes, and deletes earlier changes to the same keys.
-/// Returns whether there was anything to do.
+/// Examines up to [`STEP`] more changes at or before the compaction revision, and deletes earlier
+/// changes to the same keys. Returns whether there was anything to do.
 pub(crate) fn step(progress: &mut Option<Cleaning>, shared: &Shared) -> io::Result<bool> {
     let saved = shared.view().state.saved;
     let compacted = saved.file.number("compacted")?.unwrap_or(0);
@@ -52,7 +52,7 @@ pub(crate) fn step(progress: &mut Option<Cleaning>, shared: &Shared) -> io::Resu
         found.push((place.value(), key, kv.is_none()));
     }
     // ANCHOR: clean
-    // Once a change is compacted, no read can reach the earlier changes to the same key.
+    // Once compaction has reached a change, no read can see the earlier changes to the same key.
     for (place, key, is_delete) in &found {
         let older = (&key[..], Revision::MIN)..(&key[..], place.0);
         for version in past.range(older).map_err(failed)? {

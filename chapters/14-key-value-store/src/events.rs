@@ -64,11 +64,11 @@ impl View {
     }
 
     /// Reads the previous values that `events` lack, unless they were compacted. The events must be
-    /// in the order of their revisions, and no newer than this view. The [limit](Event::prev_kv) for
-    /// each revision counts only these events.
+    /// in the order of their revisions, and no newer than this view. Only `events` count toward
+    /// the [size limit](Event::prev_kv) on the previous values of a revision.
     ///
     /// Stops at the end of a revision once the previous values have reached `max_bytes`. Returns the
-    /// number of events that it has handled, which includes at least the first revision.
+    /// number of events that it has handled. It always handles at least the first revision.
     pub fn add_previous(&self, events: &mut [Event], max_bytes: usize) -> io::Result<usize> {
         let (mut done, mut bytes) = (0, 0);
         for events in events.chunk_by_mut(|a, b| a.kv.mod_revision == b.kv.mod_revision) {

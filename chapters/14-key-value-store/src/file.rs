@@ -27,15 +27,15 @@ pub(crate) const CHANGES: TableDefinition<Place, &[u8]> = TableDefinition::new("
 pub(crate) const CURRENT: TableDefinition<&[u8], Place> = TableDefinition::new("current");
 /// All other changes: maps a key and a revision to the change's position within that revision.
 pub(crate) const PAST: TableDefinition<(&[u8], Revision), u32> = TableDefinition::new("past");
-/// The create revision, version and lease from `changes`, packed tightly to stay in the cache.
+/// Copies of the create revisions, versions and leases in `changes`, packed to fit in the cache.
 pub(crate) const SUMMARIES: TableDefinition<Place, &[u8]> = TableDefinition::new("summaries");
 /// The time to live of each lease.
 pub(crate) const LEASES: TableDefinition<LeaseId, i64> = TableDefinition::new("leases");
 /// The keys that are attached to each lease. An entry may be out of date: a change that is not in
 /// the index yet may have detached the key from the lease.
 pub(crate) const ATTACHED: TableDefinition<(LeaseId, &[u8]), ()> = TableDefinition::new("attached");
-/// Single values, such as the revision and the note that the caller passed to the last
-/// `Store::save`.
+/// Single values, such as the note that the caller passed to the last `Store::save`, and the
+/// store's revision at that time.
 pub(crate) const META: TableDefinition<&str, &[u8]> = TableDefinition::new("meta");
 /// Small application-defined records.
 pub(crate) const EXTRAS: TableDefinition<&str, &[u8]> = TableDefinition::new("extras");
@@ -94,8 +94,8 @@ impl File {
     }
 }
 
-/// Deletes everything, and creates the tables of an empty store. Tables that this version does not
-/// know are deleted too, so that a later version never finds them out of date.
+/// Deletes everything, and creates the tables of an empty store. Tables that this version of the
+/// program does not know are deleted too, so that a later version never finds stale data in them.
 pub(crate) fn create_tables(txn: &WriteTransaction) -> io::Result<()> {
     for table in txn.list_tables().map_err(failed)?.collect::<Vec<_>>() {
         txn.delete_table(table).map_err(failed)?;

@@ -92,7 +92,7 @@ impl Keeper {
     }
 
     /// Pauses the thread, so that a save can write the file next. [`catch_up`](Keeper::catch_up)
-    /// lets it continue.
+    /// resumes the thread.
     pub(crate) fn pause(&self) {
         self.control.lock().is_paused = true;
     }
@@ -125,8 +125,8 @@ impl Drop for Keeper {
 
 fn work(shared: &Shared, control: &Control) -> io::Result<()> {
     let (mut indexing, mut cleaning) = (None, None);
-    // Freeing a layer is slow. So this thread keeps each old layer until no other thread uses it,
-    // and then frees it.
+    // Freeing a layer is slow, and would delay the thread that drops the last reference. So this
+    // thread keeps each old layer until no other thread uses it, and then frees it.
     let mut retired: Vec<SharedLayer> = Vec::new();
     while control.next() {
         loop {

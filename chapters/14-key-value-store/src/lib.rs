@@ -24,7 +24,7 @@
 //!
 //! A change goes through these steps:
 //!
-//! 1. [`Store::apply`] adds it to the newest layer, in memory.
+//! 1. [`Store::apply`] adds it to the newest layer. A layer is a batch of recent changes in memory.
 //! 2. [`Store::commit`] makes it visible to [`Reader`]s.
 //! 3. [`Store::save`] appends it to the table of changes in the file.
 //! 4. When the layer is full, a background thread adds its keys to the index in the file. Then the

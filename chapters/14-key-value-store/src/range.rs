@@ -170,8 +170,8 @@ pub(crate) fn read(
         if !is_in_order || kept.len() < limit {
             kept.push((passed, item));
         }
-        // Unless the result is sorted by key, any key may be among the first `limit`. So look at
-        // all keys, and from time to time drop those beyond the limit.
+        // Unless the result is in ascending key order, any key may be among the first `limit`. So
+        // look at all keys, and from time to time drop those beyond the limit.
         if !is_in_order && kept.len() >= limit.saturating_mul(2).max(1024) {
             sort(&mut kept, range);
             kept.truncate(limit);

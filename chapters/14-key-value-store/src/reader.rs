@@ -151,9 +151,9 @@ impl Reader {
         self.view()?.events(from, max_bytes)
     }
 
-    /// Returns changes like [`events`](Reader::events), but only with the previous values that
-    /// happen to be in memory. This can save a disk read for each event. [`View::add_previous`]
-    /// reads the others.
+    /// Returns changes like [`events`](Reader::events), but includes a previous value only if it
+    /// happens to be in memory. This can save a disk read for each event. [`View::add_previous`]
+    /// reads the missing values.
     pub fn bare_events(
         &self,
         from: Revision,
@@ -205,7 +205,8 @@ impl View {
         }
     }
 
-    /// The ids of the leases. Unlike keys, leases are always read in their current state.
+    /// The ids of the leases. Unlike keys, leases are always read in their current state, not as of
+    /// this view's revision.
     pub fn leases(&self) -> io::Result<Vec<LeaseId>> {
         Ok(read(&self.leases).ids())
     }
