@@ -130,7 +130,7 @@ impl<D: Disk, M: StateMachine> Node<D, M> {
         }
         let others = status.progress.iter();
         let others = others.filter(|(id, peer)| **id != status.id && !peer.is_learner);
-        // A transfer to a member that is down would only block the leader for a while.
+        // A transfer to a member that is down would fail, and would block the leader for a while.
         let alive = others.filter(|(_, peer)| peer.recently_active);
         let furthest = alive.max_by_key(|(_, peer)| peer.match_index);
         match furthest {
@@ -168,8 +168,8 @@ impl<D: Disk, M: StateMachine> Node<D, M> {
             message: message.body.name(),
         };
         match &message.body {
-            // The engine cannot check the state in a snapshot. Without this check, the node would
-            // store a damaged snapshot, and could never start again.
+            // The engine cannot check the state in a snapshot, so check it here. Without this
+            // check, the node would store a damaged snapshot, and could never start again.
             MessageBody::InstallSnapshot { snapshot } if M::restore(&snapshot.data).is_err() => {
                 Err(refuse("its snapshot cannot be read"))
             }

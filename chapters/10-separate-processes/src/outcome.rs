@@ -63,9 +63,10 @@ pub enum Refusal {
     Stopped,
     /// The node is still joining, or is looking for the other members.
     NotJoined,
-    /// The supposedly lost member has responded.
+    /// The proposal would remove this member as lost, but the member has responded.
     StillAlive(NodeId),
-    /// Fewer than a majority of the remaining members have responded.
+    /// The proposal would remove a member, and fewer than a majority of the remaining members have
+    /// responded.
     TooFewAlive {
         /// The remaining members that respond.
         alive: Ids,

@@ -1,8 +1,8 @@
 //! Checks which members are alive before one of them is removed.
 //!
-//! A change is refused if the live members would no longer form a majority afterwards. Such a
-//! change could not be undone, because undoing it would itself need a majority. The client can
-//! override this check by forcing the change.
+//! A configuration change is refused if the live members would no longer form a majority
+//! afterwards. Such a change could not be undone, because undoing it would itself need a majority.
+//! The client can override this check by forcing the change.
 //!
 //! A response counts only if it answers a liveness check sent after the client's request. Even a
 //! slightly older response is not enough: a member that was alive a second ago may be gone by now,

@@ -208,7 +208,7 @@ impl Signals {
 
 /// On Windows, closing the window and shutting down the system end the node as Ctrl-C does. The
 /// node does not listen for the logoff signal. Windows sends that signal only to services, and
-/// sends it whenever any user logs off.
+/// sends it whenever any user logs off, which is no reason to stop a service.
 #[cfg(windows)]
 struct Signals {
     ctrl_c: tokio::signal::windows::CtrlC,

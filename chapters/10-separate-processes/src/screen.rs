@@ -39,7 +39,7 @@ impl Screen {
         Screen::new(is_interactive, io::stdout())
     }
 
-    /// Creates a screen for any other output.
+    /// Creates a screen that prints to `output`.
     pub fn new(is_interactive: bool, output: impl Write + Send + 'static) -> Self {
         let state = State {
             output: Box::new(output),
@@ -84,7 +84,8 @@ impl Screen {
         if self.is_interactive {
             self.lock().between(|_| print())
         } else {
-            // Do not take the lock: a slow reader of the responses must not delay other tasks.
+            // Do not take the lock. It is held while a response is printed, so a slow reader of
+            // standard output would delay this task too.
             print()
         }
     }

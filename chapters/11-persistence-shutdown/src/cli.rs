@@ -27,9 +27,9 @@ use crate::leaving::{LEAVE_TIME, Left, leave};
 use crate::measuring;
 use crate::starting::{Beginning, StartError, Whereabouts, Wishes, begin};
 
-/// The minimum timeout for `quit`, in ticks. It matters only in clusters with long ticks. An
-/// election begins after ten to twenty ticks without a leader, so this is enough for several
-/// elections.
+/// The minimum timeout for `quit`, in ticks. It matters only if ticks are so long that this timeout
+/// exceeds [`LEAVE_TIME`]. An election begins after ten to twenty ticks without a leader, so the
+/// timeout is enough for several elections.
 const SOME_ELECTIONS: u32 = 50;
 
 /// The output of `help`.
@@ -164,7 +164,8 @@ fn usage(why: &str) -> ExitCode {
 fn check(cli: &Cli) -> Result<Wishes, Problem> {
     let options = NodeOptions {
         id: cli.id,
-        // The checks need an address. Without --listen, use a placeholder that passes them.
+        // The checks of `NodeOptions` need an address. Without --listen, use a placeholder that
+        // passes them.
         listen: cli.listen.clone().unwrap_or_else(Address::any_port),
         advertise: cli.advertise.clone(),
         bootstrap: cli.bootstrap,
@@ -234,7 +235,8 @@ fn run(beginning: Beginning, stop_at_end: bool, path: &Path) -> ExitCode {
 }
 
 /// Stores the node's address for the next run, including the port that the system has chosen.
-/// Later, when the node has joined the cluster, a task clears the stored `left` flag.
+/// Later, when the node has joined the cluster, a task clears the stored `left` flag, which `quit`
+/// sets when the node leaves the cluster.
 fn remember_start(
     server: &Server,
     disk: &FileDisk,

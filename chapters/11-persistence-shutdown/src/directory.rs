@@ -204,7 +204,8 @@ fn create_directory(path: &Path) -> Result<(), DirectoryError> {
     let parent = parent.unwrap_or(Path::new("."));
     if path.is_dir() {
         // An earlier run may have created the directory and exited before syncing its parent. So
-        // sync the parent now, but ignore errors: it may belong to another user and be unreadable.
+        // sync the parent now, but ignore errors: the parent may belong to another user and be
+        // unreadable.
         let _ = sync_directory(parent);
         return Ok(());
     }

@@ -1,9 +1,9 @@
 //! A persistent disk that stores all data in a single file, and keeps a copy in memory for reads.
 //!
 //! When [`Disk::write`] returns, the data will survive `kill -9` and, except on Windows, a power
-//! failure. A write that changes only the commit index may be lost, but that does no harm. After an
-//! error, nothing more is written: the node must stop, because it does not know what is on the
-//! disk.
+//! failure. This guarantee does not cover a write that changes only the commit index, but losing
+//! that write does no harm. After an error, nothing more is written: the node must stop, because it
+//! does not know what is on the disk.
 
 use std::fmt;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -232,7 +232,7 @@ impl Shared {
     }
 }
 
-/// Allows other tasks to run on other threads while this one waits for the disk.
+/// Calls `work`, and allows other tasks to run on other threads while `work` waits for the disk.
 // ANCHOR: blocking
 fn without_blocking_others<T>(work: impl FnOnce() -> T) -> T {
     match Handle::try_current().map(|runtime| runtime.runtime_flavor()) {
@@ -290,7 +290,8 @@ impl Shared {
     /// Returns `true` if a configuration change was committed since the last write.
     ///
     /// In this case, the commit index is written immediately. If that index were lost in a crash,
-    /// the restarted node might wait for a member that has already been removed.
+    /// the restarted node would use the old configuration, and might wait for a member that has
+    /// already been removed.
     // ANCHOR: learnt
     fn has_committed_conf_change(&self) -> Result<bool, DiskError> {
         let (from, to) = (self.saved_commit, self.mirror.hard_state().commit);

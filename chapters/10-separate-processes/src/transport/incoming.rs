@@ -28,7 +28,7 @@ use crate::wire::stream::{FrameReader, FrameWriter, StreamError};
 /// must stay well below that limit, because a node has to stop if it cannot open its files.
 const CONNECTIONS: usize = 100;
 
-/// How long the other side has to send its hello.
+/// The time allowed for the other side to send its hello.
 const HELLO_TIME: Duration = Duration::from_secs(5);
 
 /// The time after which an idle connection is closed. Peers send a ping every second.
@@ -241,7 +241,8 @@ impl Connection {
 /// Refuses the connection, and sends the reason both as text and in machine-readable form.
 async fn refuse(rejection: Rejection, writer: &mut Writer) -> Result<(), StreamError> {
     let in_words = HelloAnswer::Refused(rejection.to_string());
-    // Both frames are small. Even if encoding failed, closing the connection would be sufficient.
+    // Both frames are small, so encoding should not fail. If it did, closing the connection would
+    // be enough to refuse the other node.
     let _ = writer.add(&in_words).and_then(|()| writer.add(&rejection));
     writer.flush().await
 }

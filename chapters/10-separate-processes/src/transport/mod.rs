@@ -1,7 +1,7 @@
 //! Messages between nodes over TCP.
 //!
-//! The loop never waits for the network. A message that cannot be queued immediately is dropped,
-//! and the engine is informed. Raft tolerates lost messages.
+//! The event loop never waits for the network. A message that cannot be queued immediately is
+//! dropped, and the engine is informed. Raft tolerates lost messages.
 //!
 //! Each node opens one connection to every peer and uses it for all its messages to that peer. So
 //! there are two connections between any two nodes, one in each direction.
@@ -83,7 +83,7 @@ pub enum Event {
     Here(NodeId, machine::Peer),
     /// A node asks for the list of members.
     Members(oneshot::Sender<Members>),
-    /// A member reports that this node was removed, with the current list of members.
+    /// A member reports that this node was removed, and sends the current list of members.
     Removed(Members),
     /// A node wants to join, possibly in place of a lost member.
     Join(JoinRequest, Option<NodeId>, oneshot::Sender<JoinStep>),
@@ -110,7 +110,7 @@ pub enum JoinStep {
     Answer(JoinAnswer),
     /// The change was proposed, and the response depends on the outcome.
     Proposed(oneshot::Receiver<Outcome>),
-    /// The node is already a member, and its new address was proposed.
+    /// The joining node is already a member, and its new address was proposed.
     Moves(oneshot::Receiver<Outcome>),
     /// Ask the leader.
     AskLeader(NodeId, Address),
@@ -167,9 +167,10 @@ impl Transport {
     /// members are closed once their queued messages have been sent.
     ///
     /// A returning node may apply very old entries, so `addresses` can be out of date. If a peer
-    /// has announced a different address, that address is probably more recent, so both remain in
-    /// use. A peer that the applied entries do not mention yet may have been added by a later
-    /// entry, and may even be the leader. So the connection to such a peer is kept until it fails.
+    /// has announced a different address, that address is probably more recent, so it remains in
+    /// use alongside the one in `addresses`. A peer that the applied entries do not mention yet may
+    /// have been added by a later entry, and may even be the leader. So the connection to such a
+    /// peer is kept until it fails.
     pub fn set_peers(&mut self, addresses: &BTreeMap<NodeId, Address>) {
         let wanted = if addresses.is_empty() {
             &self.contacts
@@ -218,7 +219,7 @@ impl Transport {
     /// they cannot update their addresses in the log.
     pub fn heard_of(&mut self, id: NodeId, address: &Address) {
         // Limits how many connections a peer can trigger by announcing one address after another.
-        // Each connection holds a clone of `open`.
+        // Each connection holds a clone of `open`, so counting the clones counts the connections.
         let has_room = self.wiring.open.strong_count() <= MAX_CONNECTIONS;
         if !has_room || address.port() == 0 || address.is_every_interface() {
             return;
@@ -269,9 +270,10 @@ impl Transport {
             }
             return peer.send(Frame::Raft(message));
         }
-        // A snapshot is too large to be relayed by another node. Nor is a relay needed: only the
-        // leader sends snapshots, and the leader knows the receiver's address from a change that it
-        // has already applied.
+        // The receiver's address is unknown, so try to send the message through a relay. A snapshot
+        // is too large to be relayed. Nor does a snapshot need a relay: only the leader sends
+        // snapshots, and the leader knows the receiver's address from a change that it has already
+        // applied.
         if is_snapshot {
             return false;
         }

@@ -17,7 +17,7 @@ const CONNECT_TIME: Duration = Duration::from_secs(2);
 /// The maximum number of characters in the reason for a refusal. The rest is cut off.
 const REASON_CHARS: usize = 200;
 
-/// A connection to a node that has accepted this one.
+/// A connection to a node that has accepted this node's hello.
 pub type Opened = (FrameReader<OwnedReadHalf>, FrameWriter<OwnedWriteHalf>);
 
 /// The reason why a connection could not be opened.

@@ -33,7 +33,7 @@ const PING_EVERY: Duration = Duration::from_secs(1);
 /// How long a peer may stay silent before the connection to it is reopened.
 const SILENCE: Duration = Duration::from_secs(5);
 
-/// How long the other side has to read the last data and close the connection.
+/// The time allowed for the other side to read the last data and close the connection.
 const FAREWELL: Duration = Duration::from_millis(250);
 
 /// How long a new member usually takes to learn that it was added.
@@ -49,7 +49,7 @@ const LOST: u8 = 2;
 /// Data that waits to be sent to a peer.
 enum Queued {
     Frame(Frame),
-    /// A snapshot, which is sent in pieces, with the number of its transfer.
+    /// A transfer number and a snapshot message. The snapshot is sent in pieces.
     Snapshot(u64, Message),
 }
 
@@ -352,7 +352,7 @@ impl Link {
                     last_heard = Instant::now();
                     self.hear(frame?, sending).await?;
                 }
-                // Send one piece at a time, so that heartbeats are not delayed.
+                // Send a snapshot one piece at a time, so that heartbeats are not delayed.
                 () = std::future::ready(()), if has_piece => {
                     if let Some(piece) = sending.as_mut().and_then(Sending::next) {
                         writer.send(&Frame::Snapshot(piece)).await?;

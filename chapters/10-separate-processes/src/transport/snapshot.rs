@@ -1,4 +1,4 @@
-//! Snapshot transfers in several pieces.
+//! Sending and receiving a snapshot in pieces.
 //!
 //! Each side needs memory for one copy of the snapshot and a few pieces. The sender waits while too
 //! much data is unacknowledged. Every transfer ends in one of three ways: it completes, the

@@ -2,7 +2,8 @@
 //!
 //! [`decode`] returns a value or an error for any input. It never panics. The memory that it
 //! allocates is limited, whatever lengths the input claims: it is at most a few dozen times
-//! [`MAX_BYTES`], because a value can need more memory than its encoding.
+//! [`MAX_BYTES`]. It can exceed [`MAX_BYTES`] because a decoded value can need more memory than its
+//! encoding.
 //!
 //! `bincode` 2.0.1 is unmaintained (RUSTSEC-2025-0141), so its version is pinned. This module uses
 //! its `legacy` format: fixed-width little-endian integers, lengths as `u64`, and variants as

@@ -206,7 +206,8 @@ impl Proposal {
 /// A position in the log. Two entries with the same term and index are identical (the Log Matching
 /// Property), so this is enough to recognize a proposal.
 ///
-/// This is not an alias of [`raft_kernel::EntryId`], because the wire format has the term first.
+/// This is not an alias of [`raft_kernel::EntryId`], because that type has the index first, and the
+/// wire format has the term first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Place {
     /// The leader's term.
