@@ -9,8 +9,8 @@ pub(crate) struct OutputBlock {
     pub(crate) stderr: bool,
     /// The expected exit code of each command.
     pub(crate) exit: i32,
-    /// The value of `session=PACKAGE`. This package has an example program named `session`, which
-    /// runs the commands.
+    /// The value of `session=PACKAGE`. PACKAGE has an example program named `session`, which runs
+    /// the commands.
     pub(crate) session: Option<String>,
     pub(crate) steps: Vec<Step>,
 }

@@ -1,11 +1,12 @@
 //! Sessions: commands that need other processes, such as a client that queries a running cluster.
 //!
 //! A block marked `console,session=PACKAGE` is run by a driver: that package's example program
-//! named `session`. The block may contain any command that the driver understands. All blocks of a
-//! page with the same package share one run. The driver gets their commands as arguments, in page order.
-//! For each command, it prints `$ ` and the command on one line, and then that command's output.
+//! named `session`. The block may contain any command that the driver understands. On each page,
+//! all blocks that name the same package share one run. The driver gets their commands as
+//! arguments, in page order. For each command, it prints `$ ` and the command on one line, and then
+//! that command's output.
 //!
-//! The commands are never run in a shell: the example decides what each of them does.
+//! The commands are never run in a shell: the driver decides what each of them does.
 
 use super::block::{OutputBlock, Step};
 use super::command::CargoCommand;

@@ -25,8 +25,8 @@ pub(crate) struct Files {
 }
 
 impl Files {
-    /// Compiles the module and reads the other files. Returns `None` if the book has no playground,
-    /// or if the module cannot be compiled on this computer.
+    /// Compiles the playground's own module and reads the other files. Returns `None` if the book
+    /// has no playground, or if the module cannot be compiled on this computer.
     pub(crate) fn prepare(workspace: &Workspace) -> Result<Option<Self>> {
         if !workspace.has_package(wasm::PACKAGE) {
             return Ok(None);

@@ -21,7 +21,7 @@ const CONTEXT: usize = 3;
 /// The maximum length of a diff. A longer one is hard to read.
 const MAX_LINES: usize = 60;
 
-/// Replaces unchanged lines that are not shown.
+/// The marker that stands in for unchanged lines that are not shown.
 const GAP: &str = " […]";
 
 const HOW_TO_COMPARE: &str = "write {{#difference OLD:ANCHOR NEW:ANCHOR}} on a line of its own, \

@@ -48,7 +48,7 @@ pub(crate) fn expand(
     Ok(figure(&svg, &data.note, &data.command) + &data.as_table())
 }
 
-/// Returns a picture with a caption that says how it was measured.
+/// Returns a picture with a caption that says how the data was measured.
 fn figure(svg: &str, note: &str, command: &str) -> String {
     let (note, command) = (escape(note), escape(command));
     // The blank line at the end closes the HTML block, so what follows is parsed as Markdown.

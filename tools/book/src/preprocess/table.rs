@@ -2,8 +2,8 @@
 //!
 //! The format is that of [`plot`](super::plot), without the lines that only a plot needs. A file
 //! consists of a `# note: …` line, a `# command: …` line, a line with the column names, and the
-//! rows. Cells can contain text. Columns of numbers are right-aligned. Spaces separate groups of
-//! three digits.
+//! rows. Cells can contain text. In the rendered table, columns of numbers are right-aligned, and
+//! spaces separate groups of three digits.
 
 use std::path::Path;
 

@@ -9,8 +9,9 @@ use anyhow::{Context, Result};
 
 use super::Book;
 
-/// The grammars to keep, by their names in highlight.js. `shell` is for `console`, `bash` for `sh`,
-/// and `ini` for `toml`. Listings in other languages are shown without colours.
+/// The grammars to keep, by their names in highlight.js. `shell` highlights `console` blocks,
+/// `bash` highlights `sh`, and `ini` highlights `toml`. Listings in other languages are shown
+/// without colours.
 const LANGUAGES: [&str; 9] = [
     "bash",
     "diff",

@@ -16,7 +16,7 @@ const HEIGHT: f64 = 250.0;
 /// The space to the left of the axes, for numbers and a label.
 const LEFT: f64 = 76.0;
 const RIGHT: f64 = 16.0;
-/// The height of a line in the legend.
+/// The height of a row in the legend.
 const LEGEND: f64 = 22.0;
 /// The space below the axes, for numbers and a label.
 const BELOW: f64 = 52.0;

@@ -5,7 +5,7 @@
 //! archive with these files:
 //!
 //! - `mimetype`, first and uncompressed, as the format requires,
-//! - `META-INF/container.xml`, which names the package,
+//! - `META-INF/container.xml`, which points to `package.opf`,
 //! - `OEBPS/package.opf` and `OEBPS/nav.xhtml`: the list of files and the table of contents,
 //! - `OEBPS/style.css`, and a file for each page and each image.
 

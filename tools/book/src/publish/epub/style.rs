@@ -15,7 +15,8 @@ use crate::publish::Book;
 
 const BASE: &str = include_str!("base.css");
 
-/// mdBook's other themes. Rules with these names do not apply to the light theme.
+/// The CSS classes of mdBook's other themes. Rules for these classes do not apply to the light
+/// theme.
 const OTHER_THEMES: &[&str] = &[".ayu", ".coal", ".navy", ".rust"];
 
 /// The maximum nesting depth of variable references. This limit prevents an infinite loop if

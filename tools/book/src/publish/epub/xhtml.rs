@@ -1,7 +1,7 @@
 //! Converts mdBook's HTML to XHTML, as EPUB requires.
 //!
 //! mdBook closes all elements, so no tree is necessary: a stack of open elements is enough. An end
-//! tag that does not match the last start tag is an error.
+//! tag that does not match the innermost open element is an error.
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -181,7 +181,7 @@ impl State {
         match self.open.pop() {
             Some(open) if open.name == name => self.body.text.push_str(&open.end),
             Some(open) => self.fail(format!("expected </{}>, found </{name}>", open.name)),
-            // For example, an end tag that HTML does not allow, such as </br>.
+            // One possible cause is an end tag that HTML does not allow, such as </br>.
             None => self.fail(format!("</{name}> closes nothing")),
         }
     }
