@@ -1,7 +1,8 @@
 //! Conformance tests for stores and transports, which you can run on your own implementation.
 //!
-//! A test panics if the implementation violates the contract. The tests of stores call `open`
-//! several times to simulate restarts: everything that was made durable before must still be there.
+//! A test panics if the implementation violates the contract. The store tests call their `open`
+//! argument several times to simulate restarts: everything that was made durable before must still
+//! be there.
 //!
 //! ```
 //! use raft_node::store::PeerFile;

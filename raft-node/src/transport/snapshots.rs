@@ -23,7 +23,8 @@ use crate::store::{SnapshotInfo, SnapshotStore};
 /// The size of a piece in bytes.
 const PIECE: usize = 256 << 10;
 
-/// After this many attempts without progress, a transfer fails. The engine then starts another one.
+/// After this many attempts without progress, a transfer fails. The engine then starts a new
+/// transfer.
 const ATTEMPTS: u32 = 5;
 
 const PAUSE: Duration = Duration::from_millis(500);
@@ -62,7 +63,7 @@ impl<T: Transport, N: SnapshotStore> SendingSnapshots<T, N> {
     async fn try_to_send(&self, message: Message, addresses: &[String]) -> Result<(), String> {
         let info = snapshot_in(&message).and_then(referred);
         let info = info.ok_or("the message has no snapshot")?;
-        // Keep the snapshot open for all attempts, because a newer one may replace it.
+        // Keep the snapshot open for all attempts, because a newer snapshot may replace it.
         let snapshots = self.snapshots.clone();
         let held = blocking(move || snapshots.send(&info).map(|sent| (sent, info))).await?;
         let (sent, info) = held.map_err(|error| error.to_string())?;

@@ -42,13 +42,13 @@ pub(super) const MAX_FRAME: usize = 1 << 30;
 const MAGIC: [u8; 4] = *b"FRAM";
 
 /// A marker near the end of the header. If a header spans two sectors, the marker ensures that the
-/// part in the second sector is not all zero.
+/// part in the second sector is not all zero, which would look like a torn write.
 const MAGIC_END: [u8; 4] = *b"HEAD";
 
 /// The size of an entry's length, kind and term, which precede its bytes.
 const ENTRY_HEADER: usize = 4 + 1 + 8;
 
-/// The size of the first index, which precedes the entries of a payload.
+/// The size of the field that begins a payload and holds the index of the first entry.
 const FIRST_INDEX: usize = 8;
 
 const EMPTY: u8 = 0;
@@ -67,7 +67,7 @@ pub(super) struct Header {
     pub(super) zero_sectors: u32,
     pub(super) previous: u32,
     payload_checksum: u32,
-    /// The checksum of this header, which the next frame contains.
+    /// The checksum of this header. The next frame's header stores it as `previous`.
     pub(super) checksum: u32,
 }
 

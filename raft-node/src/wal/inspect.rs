@@ -94,8 +94,9 @@ pub fn read_stopped<D: Directory>(directory: &D) -> Result<(LogReport, WalReader
         let is_last = place + 1 == numbers.len();
         let read = reading.read(directory, *number, is_last);
         if read.is_err() && reading.length == 0 {
-            // Nothing was read. The cause may be a missing or damaged header in the next segment,
-            // which is read first. So try again as if the current segment were the last one.
+            // Nothing was read. The cause may be a missing or damaged header in the next segment.
+            // That header is read first, to find where the current segment's frames end. So try
+            // again as if the current segment were the last one.
             let _ = reading.read(directory, *number, true);
         }
         // If even the header is invalid, nothing was read from this segment.

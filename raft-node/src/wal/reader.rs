@@ -81,7 +81,8 @@ impl<D: Directory> WalReader<D> {
         };
         let next = in_files.start + entries.len() as u64;
         let positions = self.positions();
-        // Use the cache only if no entries were replaced or evicted meanwhile.
+        // Use the cache only if it still holds the rest of the range: entries may have been evicted
+        // or removed meanwhile.
         if next == in_files.end
             && positions.first_cached() <= next
             && range.end <= positions.last() + 1

@@ -425,7 +425,8 @@ impl Run {
             panic!("found {:?}, possible were {:#?}", all(&log), self.possible);
         };
         self.commit = self.commit.min(found.last()).max(found.before.index);
-        // Continue in a new term, because entries with the same index and term must be equal.
+        // Continue in a new term: new entries may reuse the indexes of lost ones, and entries with
+        // the same index and term must be equal.
         self.term += 1;
         self.possible = vec![found];
         Ok(log)

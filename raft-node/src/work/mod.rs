@@ -1,4 +1,5 @@
-//! Does the work that a [`Core`](crate::core::Core) returns. Real nodes and the simulator share it.
+//! Does the work that a [`Core`](crate::core::Core) returns. Real nodes and the simulator share
+//! this code.
 
 mod applying;
 mod recovery;

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-/// How long the syncs of a node's log have taken. Clones refer to the same node.
+/// How long the syncs of a node's log have taken. Clones share the same counters.
 #[derive(Clone, Debug, Default)]
 pub struct SyncTimes(Arc<Counts>);
 
@@ -29,7 +29,8 @@ impl SyncTimes {
         self.0.nanoseconds.fetch_add(nanoseconds, Ordering::Relaxed);
     }
 
-    /// For each limit from 1 ms to 8.192 s, the number of syncs that took no longer than that.
+    /// For each histogram bucket limit (1 ms, 2 ms, 4 ms, and so on up to 8.192 s), the number of
+    /// syncs that took no longer than that limit.
     pub fn up_to(&self) -> Vec<(Duration, u64)> {
         let mut sum = 0;
         let counts = limits().zip(&self.0.counts);
