@@ -143,7 +143,7 @@ fn prove(folder: &Path) -> Result<(), Failure> {
     let mut metadata = cargo(folder);
     metadata.args(["metadata", "--format-version=1", "--locked", "--offline"]);
     let proven = run(metadata.env("CARGO_HOME", &home));
-    // This fails if cargo has not created the folder.
+    // Ignore errors: cargo may not have created `home`.
     let _ = fs::remove_dir_all(home);
     proven
 }

@@ -1,4 +1,5 @@
 //! Applies the parts of a diff to the engine's files: edits, additions, deletions and renames.
+//! A part is what the diff changes in one file.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};

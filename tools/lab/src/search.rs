@@ -225,8 +225,8 @@ impl Simulator {
             ..hunt.clone()
         };
         let mut command = self.command(&hunt, &self.folder.join("sample"));
-        // A sample only looks for hangs and crashes. So do not shrink property violations, and
-        // print only one of them.
+        // A sample only looks for hangs and crashes. So print at most one property violation, and
+        // do not shrink any.
         command.args(["--as-it-is", "--shortest-of", &SAMPLE.to_string()]);
         command.args(["--jobs", "2"]);
         let patience = Patience {

@@ -14,8 +14,8 @@ use toolkit::wasm::{self, Compiler};
 use crate::catalogue::Lab;
 use crate::engine::Workshop;
 
-/// Compiles the modules of these labs and writes them to the folder `out`, or to the folder from
-/// which `cargo book build` takes them.
+/// Compiles the modules of these labs and writes them to the folder `out`. If `out` is `None`, they
+/// go to the folder from which `cargo book build` takes them.
 pub(crate) fn modules(root: &Path, labs: &[&Lab], out: Option<&Path>) -> Result<(), Failure> {
     if let Some(lab) = labs.iter().find(|lab| lab.link(root).is_none()) {
         return Err(Failure::Failed(format!(

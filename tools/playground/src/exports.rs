@@ -64,8 +64,8 @@ pub extern "C" fn release(pointer: u32, _length: u32) {
     });
 }
 
-/// Answers the request in a buffer. Returns the address of the answer in the upper 32 bits and its
-/// length in the lower 32 bits. The page must release both buffers.
+/// Answers the request that is stored at `pointer`. Returns the address of the answer in the upper
+/// 32 bits and its length in the lower 32 bits. The page must release both buffers.
 #[cfg_attr(target_family = "wasm", unsafe(no_mangle))]
 pub extern "C" fn call(pointer: u32, length: u32) -> u64 {
     MODULE.with_borrow_mut(|module| {

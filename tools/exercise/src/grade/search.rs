@@ -282,8 +282,8 @@ impl Search<'_, '_> {
 }
 
 /// Chooses between several versions of an answer. The criteria, most important first: the file is
-/// readable; it differs from the starter; it has the task's original file name; it is in the
-/// original folder; it is less deeply nested. In a tie, the file with the highest number in its
+/// readable; it differs from the starter; it has the task's original file name; it has that name
+/// in a `src` folder; it is less deeply nested. In a tie, the file with the highest number in its
 /// name wins, because it is probably the latest version.
 fn choose<'a>(
     task: &Task,

@@ -74,7 +74,7 @@ fn cell(tasks: &[TaskScore]) -> String {
     format!("{held}/{claims}")
 }
 
-/// Returns the text without control characters, which could confuse the terminal.
+/// Replaces control characters with U+FFFD, because they could confuse the terminal.
 pub(crate) fn shown(name: &str) -> String {
     name.replace(char::is_control, "\u{fffd}")
 }

@@ -10,7 +10,7 @@ pub(super) fn clean(text: &str) -> Vec<String> {
     };
     let lines = lines.into_iter().map(|line| {
         let inside = line.strip_prefix(&margin);
-        // An empty line may have lost its trailing spaces.
+        // On an otherwise empty line, the margin may have lost its trailing spaces.
         let inside = inside.or_else(|| line.strip_prefix(margin.trim_end()));
         inside.map_or_else(|| line.clone(), str::to_owned)
     });

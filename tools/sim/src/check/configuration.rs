@@ -59,9 +59,11 @@ impl Configurations {
     }
 }
 
-/// Checks a node that starts an election. A leader proposes a change only after it has applied the
-/// previous one, so only the last change in a log can be uncommitted. A node whose configuration is
-/// two changes out of date could win even though the current voters already have a leader.
+/// Checks that a node has at most one unapplied configuration change in its log when it starts an
+/// election. A leader proposes a change only after it has applied the previous one, so only the
+/// last change in a log can be uncommitted. If a node's configuration is two changes out of date,
+/// its majorities need not overlap with those of the current voters. The node could then win even
+/// though the current voters already have a leader.
 pub(super) fn check_candidate(node: &Node, id: NodeId) -> Verdict {
     let unapplied = node.log.changes_after(node.configured);
     demand(unapplied <= 1, Property::Configuration, || {
