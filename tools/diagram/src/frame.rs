@@ -25,7 +25,8 @@ pub struct Frame<'a> {
 }
 
 impl Frame<'_> {
-    /// Returns the complete picture. `inside` is its SVG, with one element per line.
+    /// Returns the complete picture. `inside` is the SVG markup to put in the frame, with one
+    /// element per line.
     pub fn around(&self, inside: &str) -> String {
         let (width, height) = (self.width, self.height);
         let mut svg = String::from("<svg role=\"img\"");

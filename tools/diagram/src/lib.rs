@@ -28,8 +28,8 @@
 //! | `nodes` | all nodes, in the order of the lanes (default: those in events, sorted by number) |
 //! | `property`, `seen` | the violated property and its evidence, used if `title` is missing |
 //!
-//! Every other line is an event. It begins with its time and a space. The time has either no
-//! decimals or two, and may be indented. Events are in chronological order. After the time comes
+//! Each line after the header is an event. It begins with its time and a space. The time has either
+//! no decimals or two, and may be indented. Events are in chronological order. After the time comes
 //! one of these:
 //!
 //! ```text
@@ -41,9 +41,9 @@
 //!    14.00 !: two leaders in term 2
 //! ```
 //!
-//! - `nA → nB`: a message arrives. The first word is the message's type. The event's time is the
-//!   arrival time, and the parentheses at the end give the send time. A second pair of parentheses
-//!   says why the receiver did not handle the message.
+//! - `nA → nB`: a message arrives. The word after `nB` is the message's type. The event's time is
+//!   the arrival time, and the parentheses at the end give the send time. If the receiver did not
+//!   handle the message, a second pair of parentheses says why.
 //! - `nA ↛ nB`: a message is lost. The event's time is the send time.
 //! - `nA:` an event on node A.
 //! - `*:` an event that affects the whole cluster.

@@ -7,10 +7,10 @@ use crate::trace::{Event, Fate, Trace, What};
 /// How heartbeats and their responses are drawn.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum KeepAlive {
-    /// A series of at least three of these messages becomes one row that shows how many there are.
+    /// A series of at least three heartbeats or responses becomes one row that counts them.
     #[default]
     Folded,
-    /// Each of these messages has its own row.
+    /// Each heartbeat and each response has its own row.
     Drawn,
 }
 
@@ -46,7 +46,7 @@ pub(crate) fn steps(trace: &Trace, keep_alive: KeepAlive) -> Vec<Step> {
             steps.push(Step::Quiet(next..next + run));
             next += run;
         } else {
-            // If a run is too short to fold, so is every suffix of it.
+            // Advancing by only one event is safe: if a run is too short to fold, so is the rest.
             steps.push(Step::Event(next));
             next += 1;
         }

@@ -205,8 +205,8 @@ fn parse_messages(messages: &str, is_success: bool) -> Compiled {
     compiled
 }
 
-/// Converts a compiler message that has a source location. Returns `None` for the compiler's final
-/// summary.
+/// Converts a compiler message that has a source location. Returns `None` for a message without
+/// one, such as the compiler's final summary.
 fn diagnostic(message: RawDiagnostic) -> Option<Diagnostic> {
     let primary = message.spans.into_iter().filter(|span| span.is_primary);
     let files: Vec<_> = primary.map(|span| span.file_name).collect();

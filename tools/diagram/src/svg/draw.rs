@@ -129,7 +129,7 @@ impl Drawing<'_> {
         self.add("</g>");
     }
 
-    /// Draws the rest of a step, in front of all arrows.
+    /// Draws a step's time, text and symbols, in front of all arrows.
     fn step(&mut self, number: usize, step: &Step, row: &Row, states: &mut NodeStates) {
         self.add(&format!("<g class=\"said\" data-step=\"{number}\">"));
         if let Some(time) = row.time {
@@ -165,7 +165,8 @@ impl Drawing<'_> {
         }
     }
 
-    /// Draws a message as a line that ends in an arrowhead, or in a cross if it was not handled.
+    /// Draws a message as a line that ends in an arrowhead, or in a cross if the message was lost
+    /// or not handled.
     fn message(&mut self, (from, to): (f64, f64), fate: &Fate, row: &Row) {
         let direction = if from < to { 1.0 } else { -1.0 };
         let start = (from + direction * LANE, row.leaves);

@@ -34,7 +34,7 @@ const GAP: f64 = 128.0;
 const MARGIN: f64 = 16.0;
 /// The distance between a lane and the text beside it.
 pub(super) const BESIDE: f64 = 9.0;
-/// The height of the label that shows a role and its term. This is also its minimum width.
+/// The height, and also the minimum width, of the label that shows a role and its term.
 pub(super) const SIGN: f64 = 16.0;
 /// The height of a log entry.
 pub(super) const CELL: f64 = 17.0;

@@ -35,7 +35,7 @@ pub(crate) struct Builder<'a, 'b> {
 pub(crate) type Text<'a> = (&'a Task, String);
 
 impl<'a> Builder<'a, '_> {
-    /// Compiles these answers. The programs are valid until the next call.
+    /// Compiles these answers. The returned test programs are valid until the next call.
     pub(crate) fn build(&self, answers: &[Text<'a>]) -> Result<Vec<(&'a Task, Built)>, Failure> {
         let mut open = answers.to_vec();
         let mut ready: Vec<Text<'a>> = Vec::new();

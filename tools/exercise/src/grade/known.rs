@@ -16,7 +16,8 @@ use crate::text;
 #[derive(Debug)]
 pub(crate) struct Known<'a> {
     pub(crate) task: &'a Task,
-    /// Whether to grade this task. True if the teacher selected it, or did not select any tasks.
+    /// Whether this task may be graded. True if the teacher selected it, or did not select any
+    /// tasks.
     pub(crate) is_asked: bool,
     pub(crate) starter: String,
     pub(crate) solution: String,
@@ -79,8 +80,8 @@ impl<'a> Known<'a> {
         code::has_words(answer, &code::public_names(&self.starter))
     }
 
-    /// Whether the starter and the solution are recognized as answers to this task when their
-    /// content and file name are known, but their chapter is not. The solution must also be
+    /// Whether the starter and the solution are recognized as answers to this task from their
+    /// content and file name alone, without a chapter number. The solution must also be
     /// recognized without the comment at its top.
     pub(crate) fn is_recognized(&self, known: &[Known<'_>]) -> bool {
         let label = Label {

@@ -131,7 +131,7 @@ fn copies_and_renamed_files_are_recognized() {
         "READY_LOOP.RS",
         "Copy of ready_loop.rs",
         "ready_loop",
-        // The first line of these files identifies the task.
+        // The next two names do not identify the task, but the file's first line does.
         "homework.rs",
         "Anna.txt",
     ] {
