@@ -29,7 +29,7 @@ impl Failure {
         match self {
             Failure::Failed(_) | Failure::Reported => ExitCode::FAILURE,
             Failure::Usage(_) => ExitCode::from(2),
-            // The code that shells report for a program interrupted by Ctrl-C.
+            // A shell reports this exit code if Ctrl-C has interrupted a program.
             Failure::Stopped => ExitCode::from(130),
         }
     }

@@ -55,11 +55,11 @@ pub struct Ended {
     /// The exit status, or `None` if the program was stopped because it took too long or printed
     /// too much.
     pub status: Option<ExitStatus>,
-    /// Whether it was stopped because it printed too much.
+    /// Whether the program was stopped because it printed too much.
     pub is_loud: bool,
-    /// Its standard output.
+    /// The program's standard output.
     pub stdout: String,
-    /// Its standard error, if it was captured.
+    /// The program's standard error, if it was captured.
     pub stderr: String,
 }
 
@@ -244,7 +244,7 @@ fn bound_memory(child: &Child, bytes: u64) -> io::Result<()> {
         return Ok(());
     };
     match prlimit(Some(pid), Resource::As, limit) {
-        // The process has already exited.
+        // `SRCH` means that the process has already exited.
         Ok(_) | Err(rustix::io::Errno::SRCH) => Ok(()),
         Err(error) => Err(error.into()),
     }

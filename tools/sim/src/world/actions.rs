@@ -150,7 +150,8 @@ impl World<'_> {
         let Some(id) = self.resolve(target) else {
             return Ok(());
         };
-        // The node's new role already shows that it has started an election.
+        // Leave a campaign out of the story (the trace of the run): the node's new role already
+        // shows that it has started an election.
         if !matches!(action, Action::Campaign { .. }) {
             self.story.node(self.now, id, || {
                 let words = action.to_string();

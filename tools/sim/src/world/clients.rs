@@ -136,7 +136,7 @@ impl Clients {
         }
     }
 
-    /// Records a response: the value that was read or replaced.
+    /// Records a response: the value that a read returned, or the old value that a write replaced.
     pub(super) fn answered(&mut self, client: u8, value: u64) {
         self.events += 1;
         if let Some(pending) = self.pending[usize::from(client)].take() {

@@ -47,7 +47,7 @@ pub(super) struct Disk {
     synced: MemoryStorage,
     /// The writes since the last sync.
     unsynced: Vec<Record>,
-    /// The time until which the disk completes no writes.
+    /// The time until which the disk completes no write that must be synced.
     pub(super) hangs_until: Moment,
 }
 
@@ -131,7 +131,7 @@ impl Disk {
         self.synced.last_index().unwrap_or(0)
     }
 
-    /// Returns the written entries that a crash would remove.
+    /// Returns the written entries that a crash may remove.
     pub(super) fn unsynced_entries(&self) -> impl Iterator<Item = &Entries> {
         self.unsynced.iter().map(|record| &record.entries)
     }
@@ -157,7 +157,8 @@ impl Disk {
             WriteFate::Torn(records) => Some(torn(work, usize::from(records))),
         });
         if let Some(record) = record {
-            // A log is written in order, so all earlier writes are complete.
+            // The write in progress has reached the disk, at least in part. A log is written in
+            // order, so all earlier writes are complete.
             for before in self.unsynced.drain(..) {
                 before.write_to(&self.synced)?;
             }
@@ -194,8 +195,8 @@ impl Disk {
     }
 }
 
-/// Returns the first records of a write. The snapshot counts as one record, and so do each entry
-/// and the hard state.
+/// Returns the first `records` parts of a write. The snapshot, each entry and the hard state count
+/// as one part each.
 fn torn(work: &AppendWork, records: usize) -> Record {
     let whole = Record::of(work);
     let snapshots = usize::from(whole.snapshot.is_some());

@@ -163,8 +163,8 @@ impl Live {
         {
             let next = match self.world.queue.next_moment() {
                 Some(next) if !self.recovers() => next + 1,
-                // During the recovery, each step replays the whole run, so advance by more than a
-                // single moment.
+                // During the recovery, each call to `run_until` replays the whole run, so advance
+                // by more than a single moment.
                 _ => self.world.now + TICK / 4,
             };
             self.run_until(next.min(end));

@@ -19,7 +19,7 @@ pub(super) struct Fates {
     /// The random faults that have occurred. They are recorded so that the run can be replayed
     /// without random choices.
     pub(super) happened: Vec<Mishap>,
-    /// Whether the list in the plan contains all faults.
+    /// Whether faults come only from the list in the plan, and are never drawn at random.
     fixed: bool,
 }
 

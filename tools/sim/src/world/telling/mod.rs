@@ -36,7 +36,7 @@ struct KnownNode {
     is_up: bool,
     role: Role,
     term: Term,
-    /// The last entry and its term.
+    /// The index and the term of the last entry in the log.
     last: (Index, Term),
 }
 
@@ -99,7 +99,7 @@ impl World<'_> {
         told
     }
 
-    /// Returns `false` if there is nothing to explain, which is true for most steps.
+    /// Returns `false` if there is nothing to explain, as is the case after most steps.
     fn has_news(&mut self, known: &mut Known) -> bool {
         let crashes = std::mem::replace(&mut known.crashes, self.tally.crashes);
         let of_nodes = self
