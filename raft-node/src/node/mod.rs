@@ -136,7 +136,8 @@ impl<M: Machine> Node<M> {
     }
 
     /// Reads the state. The read is linearizable: it sees every command that any node acknowledged
-    /// before the read began. `read` should be quick, because no commands are applied meanwhile.
+    /// before the read began. The closure should be quick, because no commands are applied
+    /// meanwhile.
     pub async fn read<T: Send + 'static>(
         &self,
         read: impl FnOnce(&M) -> T + Send + 'static,

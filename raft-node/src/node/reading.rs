@@ -27,7 +27,8 @@ impl<M> Read<M> {
         }
     }
 
-    /// Answers the read once the node has caught up, or returns it if it needs the state machine.
+    /// Answers the read, or returns it if it needs the state machine. Call this only after the node
+    /// has caught up.
     pub(super) fn end_caught_up(self) -> Option<Self> {
         match self {
             Read::Machine(_) => Some(self),

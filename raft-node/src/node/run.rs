@@ -163,7 +163,7 @@ impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
     }
 }
 
-/// Opens connections to the members. Tries both the addresses in the log and those in `contacts`.
+/// Opens connections to the members. Tries the addresses in the log as well as those in `contacts`.
 /// The log may be out of date, whereas `contacts` comes from a file that an operator can correct.
 fn connect<T: Transport>(
     links: &mut Links<T>,

@@ -104,8 +104,8 @@ impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
         self.run((opened, lock), (local, listener, listening), contacts)
     }
 
-    /// Starts listening. If any port is allowed, tries the port of the previous run first, so that
-    /// the other nodes find this one.
+    /// Starts listening. If the configured port is 0 (any free port), tries the port of the
+    /// previous run first, so that the other nodes find this one.
     async fn listen_again(
         &self,
         earlier: Option<&String>,
@@ -131,7 +131,7 @@ impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
         }
     }
 
-    /// Opens the stores, and creates the core and the state machine from them.
+    /// Recovers the state from the stores, and creates the core and the state machine from it.
     fn open_core(
         &self,
         stores: OpenStores<S>,

@@ -55,8 +55,8 @@ impl Stores for Files {
     fn open(&self, directory: &Path) -> Result<OpenStores<Files>, StoreError> {
         let directory = RealDirectory::open(directory).map_err(StoreError::new)?;
         let stable = StableFile::open(directory.clone())?;
-        // The log is created before the identity is first saved. So if the log is missing, it has
-        // been lost.
+        // The log is created before the identity is first saved. So if the identity exists and the
+        // log is missing, the log has been lost.
         if stable.load()?.is_some() && !Wal::exists(&directory)? {
             return Err(StoreError::new(format!(
                 "{}: the files of the log are missing. A node that has lost its log must not run \

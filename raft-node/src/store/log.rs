@@ -49,7 +49,7 @@ pub trait LogReader: Clone + Send + 'static {
     /// The index of the last entry, or the index just before the start of the log if it is empty.
     fn last_index(&self) -> Index;
 
-    /// The term at `index`, or `None` unless the index is in the log or immediately precedes it.
+    /// The term at `index`, if that index is in the log or immediately precedes the log.
     fn term(&self, index: Index) -> Option<Term>;
 
     /// Returns the entries of `range` that fit in `max_bytes`, and always at least one entry.

@@ -7,8 +7,9 @@
 //! | [`SnapshotStore`] | snapshots of the state machine | [`SnapshotFiles`] |
 //! | [`PeerStore`] | the addresses of the members | [`PeerFile`] |
 //!
-//! All methods block, so a node calls them from separate threads. [`crate::testing`] has a
-//! conformance test for each trait, which you can run on your own implementation.
+//! All methods block, so a running node calls them outside its async task. The exception is
+//! [`LogReader`], which that task calls directly. [`crate::testing`] has a conformance test for
+//! each trait, which you can run on your own implementation.
 
 mod error;
 mod log;

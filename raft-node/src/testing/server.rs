@@ -48,7 +48,8 @@ pub(super) struct Server<M: Machine> {
     pub(super) disk: SimulatedDirectory,
     /// The directory for a state machine that keeps its own state, or `None` for other machines.
     pub(super) directory: Option<PathBuf>,
-    /// The number of times that the node was started. Events from earlier runs are ignored.
+    /// The number of times that the node was started. Events from before its latest start are
+    /// ignored.
     pub(super) life: u64,
     pub(super) running: Option<Running<M>>,
 }
@@ -190,7 +191,7 @@ impl<M: Machine> Server<M> {
 }
 
 impl<M: Machine> Running<M> {
-    /// Starts all queued writes. Returns whether there were any.
+    /// Starts all queued writes, unless the disk is busy. Returns whether it started any.
     pub(super) fn begin_storing(&mut self) -> bool {
         if self.disk_is_busy || (self.to_store.is_empty() && !self.sync_commit) {
             return false;

@@ -215,7 +215,7 @@ impl<M: Machine> SteppedCluster<M> {
         if was_received {
             let message = message.clone();
             self.with(to, |running| {
-                // An invalid message changes nothing.
+                // `step` ignores an invalid message. The reason that it returns is not needed here.
                 running.core.step(message)?;
                 Ok(())
             })?;

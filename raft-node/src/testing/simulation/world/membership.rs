@@ -86,7 +86,8 @@ impl World {
     }
 }
 
-/// Whether a node has never been a member. Ids are not reused.
+/// Whether a node has never been a member. A former member cannot rejoin, because ids are not
+/// reused.
 fn is_fresh(server: &Server<Ledger>) -> bool {
     server.running.as_ref().is_some_and(|running| {
         running.core.status().hard_state.term == 0 && running.applying.applied().index == 0

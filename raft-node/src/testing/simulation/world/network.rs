@@ -58,7 +58,7 @@ impl World {
             self.tally.transfers += 1;
         }
         self.with(to, life, |running| {
-            // An invalid message changes nothing.
+            // `step` ignores an invalid message. The reason that it returns is not needed here.
             running.core.step(message)?;
             Ok(())
         })
