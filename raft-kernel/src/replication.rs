@@ -287,7 +287,7 @@ impl<S: Storage> Raft<S> {
     // ANCHOR_END: maybe_commit
 
     /// Returns `true` if an entry of the leader's own term is committed. Only then does the leader
-    /// know all committed entries (paper, section 8).
+    /// know which entries are committed (paper, section 8).
     pub(crate) fn committed_in_own_term(&self) -> Result<bool, Error> {
         Ok(self.log.term(self.log.committed())? == Some(self.term))
     }

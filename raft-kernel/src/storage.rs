@@ -36,7 +36,8 @@ pub trait Storage {
     /// Returns the hard state and the configuration from which the node starts.
     fn initial_state(&self) -> Result<InitialState, StorageError<Self::Error>>;
 
-    /// Returns the entries of `range` that fit in `max_bytes`, and always at least one entry.
+    /// Returns the entries of `range` that fit in `max_bytes`: at least one, unless the range is
+    /// empty.
     ///
     /// The size of an entry is [`Entry::size`](crate::Entry::size). The first entry is returned
     /// even if it exceeds the limit, because replication would otherwise stop there. A range whose

@@ -16,7 +16,7 @@ pub(crate) const MAX_VALUE: usize = 2 << 20;
 /// the largest command.
 pub(crate) const MAX_FRAME: usize = 4 << 20;
 
-/// The format, without a size limit: a state may have any size.
+/// The format, without a size limit, because the state of a state machine may have any size.
 const LARGE: Configuration<LittleEndian, Fixint, NoLimit> = bincode::config::legacy();
 
 /// The value exceeds the size limit, or cannot be serialized.

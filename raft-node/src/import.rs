@@ -1,4 +1,4 @@
-//! Imports another program's data into a node's directory, and removes a node's files.
+//! Functions to import another program's data into a node's directory, or to remove a node's files.
 //!
 //! Migrate the whole cluster at once: stop all nodes, convert each node's data, and restart them.
 //! The nodes may have different snapshots and different uncommitted entries. If several nodes have
@@ -113,7 +113,7 @@ pub fn write<D: Directory, M: Machine>(directory: &D, data: Data<M>) -> Result<(
     log.append(&data.entries)?;
     log.set_commit(data.commit);
     log.sync()?;
-    // Once this file exists, the directory contains a node.
+    // Write the file `vote` last: once it exists, the directory contains a node.
     StableFile::open(directory.clone())?.save(&data.stable)
 }
 
@@ -126,7 +126,8 @@ pub fn remove<D: Directory>(directory: &D) -> Result<(), StoreError> {
     SnapshotFiles::new(directory.clone()).remove_before(Index::MAX)?;
     Wal::remove(directory)?;
     PeerFile::new(directory.clone()).remove()?;
-    // Remove the file `vote` last. As long as it exists, a node without a log refuses to start.
+    // Remove the file `vote` last, in case the removal is interrupted: a node that has this file
+    // but no log refuses to start.
     StableFile::remove(directory)
 }
 

@@ -120,7 +120,7 @@ pub trait Machine: Send + 'static {
         false
     }
 
-    /// Replaces the state with that of a snapshot. Read handles obtained from the old state may
+    /// Replaces the state with that of a snapshot. Existing handles for reading the old state may
     /// stop working. Any handle that still works must see the new state.
     ///
     /// After this call, the node saves the new state. If the node crashes before that save,

@@ -34,9 +34,9 @@ pub enum Reason {
     SessionEnded,
     /// The command was serialized, but its serialized form cannot be deserialized again.
     Unreadable,
-    /// The request cannot be fulfilled, for this reason.
+    /// The request cannot be fulfilled. The field says why.
     Impossible(String),
-    /// The node has stopped, for this reason.
+    /// The node has stopped. The field says why.
     Stopped(String),
 }
 

@@ -50,7 +50,7 @@ pub(crate) struct Start<L> {
     /// The newest snapshot, if there is one.
     pub(crate) snapshot: Option<SnapshotInfo>,
     /// Whether the state machine saves its state in files of its own. If so, snapshots are written
-    /// only for followers.
+    /// only when a follower needs one.
     pub(crate) keeps_state: bool,
 }
 
@@ -241,7 +241,7 @@ impl<L: LogReader, W, R, O: Clone> Core<L, W, R, O> {
 
     /// Proposes a command, which fails if it has no outcome after `patience` ticks.
     pub(crate) fn propose(&mut self, command: Bytes, ticket: W, patience: u64) {
-        // The current tick has already begun, so it does not count.
+        // Add one tick, because part of the current tick has already passed.
         let deadline = self.now.saturating_add(patience).saturating_add(1);
         if let Err((ticket, error)) = self.proposals.add(command, ticket, deadline) {
             self.answers.push((ticket, Err(error)));
@@ -417,7 +417,7 @@ impl<L: LogReader, W, R, O: Clone> Core<L, W, R, O> {
             Some(ready.append)
         } else {
             // Nothing has changed except perhaps the commit index, which can be stored with the
-            // next write. Skipping this write saves two thread switches for each command.
+            // next write. Not writing now saves two thread switches for each command.
             ready.messages.extend(self.acknowledge(ready.append)?);
             None
         };

@@ -137,7 +137,7 @@ impl<L: LogReader, W, R, O: Clone> Core<L, W, R, O> {
         self.unneeded = Some(self.remove(written + 1, deferred));
     }
 
-    /// Whether a follower needs a snapshot, or an entry up to `index`.
+    /// Whether any follower needs a snapshot, or still needs an entry at or before `index`.
     fn is_behind(&self, index: Index) -> bool {
         let status = self.raft.status();
         let first = self.view.log().start;

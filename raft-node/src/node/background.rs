@@ -115,8 +115,8 @@ pub(super) async fn notice_removal<T: Transport>(
     local: Arc<Local>,
     patience: Duration,
 ) {
-    // A learner has no election timeout, so it does not notice a silent leader. It therefore asks
-    // periodically whether it is still a member.
+    // A learner has no election timeout, so it does not notice a silent leader. `is_heard` is
+    // therefore always false on a learner, which makes it ask periodically whether it is a member.
     let is_heard = |shared: &SharedState| {
         shared.leader.is_some() && shared.conf_state.voters.contains(&local.id)
     };
