@@ -24,8 +24,8 @@
 //! `Cargo.toml` refers to the engine only by its path. So you can copy the repository, modify the
 //! engine in the copy, and build the simulator there. `cargo lab` does this for the bugs in
 //! `labs/`, which the simulator must find. `cargo lab try FILE` does it for a change of your own.
-//! The labs also test the two properties that have no unit test in this crate: `protocol` and
-//! `keeps-running`.
+//! The labs also test the three properties that have no unit test in this crate: `removed-leader`,
+//! `protocol` and `keeps-running`.
 //!
 //! # Lease-based reads
 //!

@@ -7,9 +7,10 @@
 //! (theorem 1 of Herlihy and Wing).
 //!
 //! The search follows Wing and Gong (1993). It finds the earliest response among the unprocessed
-//! requests, processes one of the requests that started before that response, and repeats. If a
-//! response does not match, the search backtracks. As in Lowe's version (2017), the search never
-//! revisits a state. A state consists of the set of processed requests and the register's value.
+//! requests, processes one of the requests that started before that response, and repeats. If none
+//! of these requests has a response that matches the register's value, the search backtracks. As in
+//! Lowe's version (2017), the search never revisits a state. A state consists of the set of
+//! processed requests and the register's value.
 //!
 //! This module knows nothing about Raft. It only uses the requests and responses.
 
@@ -189,8 +190,8 @@ impl<'a> Search<'a> {
         Ok(())
     }
 
-    /// Returns the value of the register after an operation, or `None` if its response does not
-    /// match.
+    /// Returns the value of the register after an operation, or `None` if the operation's response
+    /// does not match `value`.
     fn outcome(&self, operation: usize, value: u64) -> Option<u64> {
         let Operation { request, told, .. } = self.operations[operation];
         let fits = told.is_none_or(|(_, answer)| answer == value);

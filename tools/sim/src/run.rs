@@ -45,8 +45,8 @@ pub struct Outcome {
     /// represented by a `Mishap` with the message's kind, sender, recipient and send time. That
     /// mishap would drop the first message that matches these values.
     pub sent: Vec<Mishap>,
-    /// The number of messages that were sent before the recovery. Messages from the uneventful
-    /// start of the run are not counted, because the story omits them.
+    /// The number of messages that were sent before the recovery. If a run starts without faults or
+    /// requests, the story omits that part, so the messages in that part are not counted.
     pub messages: u64,
 }
 

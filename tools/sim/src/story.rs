@@ -20,8 +20,8 @@ use crate::plan::{Moment, Plan, Ticks};
 /// The maximum number of messages that are shown while the cluster fails to recover.
 const MAX_MESSAGES_OF_RECOVERY: u32 = 12;
 
-/// The maximum number of other events that are shown while the cluster fails to recover. There may
-/// be no messages, so these events need their own limit.
+/// The maximum number of events other than messages that are shown while the cluster fails to
+/// recover. There may be no messages, so these events need their own limit.
 const MAX_LINES_OF_RECOVERY: u32 = 14;
 
 /// The maximum number of events that are shown at one moment.

@@ -3,8 +3,8 @@
 //!
 //! The check compares two consecutive `Ready`s. It applies if the node is the leader at the second
 //! `Ready`, and was already the leader or a candidate in that term at the first `Ready`. Such a
-//! node cannot have accepted entries from another leader in between. The check therefore also
-//! covers changes that the node makes to its log when it wins the election.
+//! node cannot have accepted entries from another leader in between. Candidates are included so
+//! that the check also covers changes that the node makes to its log when it wins the election.
 
 use raft_kernel::{NodeId, Ready};
 

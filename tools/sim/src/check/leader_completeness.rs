@@ -26,7 +26,7 @@ pub(super) fn check_commit(ledger: &Ledger, nodes: &[Node], index: Index) -> Ver
         return Ok(());
     };
     for (node, id) in nodes.iter().zip(1..) {
-        // A new leader is checked when it hands out its first `Ready`.
+        // Skip a new leader here: it is checked when it hands out its first `Ready`.
         let leads_later = node.leads == node.completed && node.leads > Some(committed.in_term);
         if leads_later {
             holds(ledger, node, id, index)?;
@@ -90,7 +90,7 @@ mod tests {
                 .starts_with("n2 leads term 3 without entry 3 of term 2"),
             "{violation}"
         );
-        // Leaders of earlier terms do not need the entry.
+        // The entry was committed in term 2, so only leaders of later terms need it.
         check_leader(&ledger, &leader(&[1], 2), 2).unwrap();
     }
 

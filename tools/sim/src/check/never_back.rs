@@ -5,8 +5,8 @@
 //! It never decreases either, even if responses are delayed or duplicated (section 5.3:
 //! `matchIndex`, "increases monotonically").
 //!
-//! A crash does not lower the term, because a node restarts from its disk, and the disk holds
-//! everything that the node has promised.
+//! After a crash, the check starts again from the term on the node's disk. The node may have lost a
+//! later term, but the disk holds everything that the node has promised.
 
 use raft_kernel::{NodeId, Ready, Term};
 

@@ -2,7 +2,8 @@
 //! section 5.2), even after a crash.
 //!
 //! The check counts a vote when the voter sends its response. A candidate's vote for itself counts
-//! only if the candidate wins, because a candidate requests votes before its own vote is stored.
+//! only if the candidate wins, because a candidate requests votes before its own vote is stored. A
+//! crash can erase that vote, and the node may then vote for another candidate.
 
 use std::collections::BTreeMap;
 

@@ -77,7 +77,7 @@ impl Report {
         }
         say!("\n{}\n{}", self.plan, self.trace);
         write_files(options, &format!("seed-{seed}"), &self.plan, &self.trace);
-        // Make the link check the same property as this run. A violation of another property could
+        // The link must check the same property as this run. A violation of another property could
         // otherwise end the replay before it reaches this failure.
         let plan = Plan {
             only: options.only().or(self.plan.only),

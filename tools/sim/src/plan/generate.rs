@@ -152,7 +152,7 @@ fn settings(random: &mut Random, lean: &Lean) -> Settings {
 struct Shared {
     skewed: bool,
     asynchronous: u64,
-    /// Whether all limits are too high to matter.
+    /// Whether the limits on bytes and on in-flight messages are too high to matter.
     plain: bool,
     disk: Moment,
 }
@@ -395,7 +395,7 @@ fn forgetful(random: &mut Random, mut crash: Action) -> Action {
     } = &mut crash
     {
         *write = WriteFate::Forgotten(u8::try_from(random.between(1, 3)).unwrap_or(1));
-        // The state machine must not be ahead of the log.
+        // Discard the state machine, which could otherwise be ahead of the shortened log.
         *keeps_machine = false;
     }
     crash

@@ -42,7 +42,7 @@ pub const FOREVER: Moment = (u32::MAX >> 1) as Moment;
 pub const KEYS: u8 = 3;
 
 /// The number of clients, each of which has at most one outstanding request. The last client is
-/// only used during the recovery. Plans use the others.
+/// only used during the recovery phase at the end of a run. Plans use the others.
 pub const CLIENTS: u8 = 4;
 
 /// All external events of a run.
@@ -71,7 +71,7 @@ pub struct Plan {
     pub only: Option<Property>,
 }
 
-/// The settings of the cluster that all nodes share.
+/// The cluster-wide settings, which all nodes share.
 ///
 /// `validate_conf_changes` is always on. Without it, two configuration changes can be pending at
 /// once, which is unsafe with any engine (lab 22).
@@ -140,12 +140,12 @@ pub struct NodeSettings {
     pub forward_proposals: bool,
     /// The additional delay of each message from this node.
     pub latency: Moment,
-    /// The duration of a write.
+    /// The duration of a disk write.
     pub write: Moment,
     /// On an asynchronous node, the delay before entries are applied. Write acknowledgements have
     /// the same delay.
     pub apply: Moment,
-    /// How long the loop waits for more input before it takes a `Ready`.
+    /// How long the node's event loop waits for more input before it takes a `Ready`.
     pub pause: Moment,
 }
 
@@ -314,7 +314,7 @@ pub enum Action {
     },
 }
 
-/// The fault that an `Action::Ambush` causes on a newly elected leader.
+/// The fault that an `Action::Ambush` causes after a new leader is elected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Harm {
     /// The node crashes, with this effect on a pending write.
@@ -328,7 +328,7 @@ pub enum Harm {
     TwoLeaders,
 }
 
-/// The effect of a crash on a pending write.
+/// The effect of a crash on a pending disk write.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum WriteFate {
     /// Nothing was written.

@@ -4,9 +4,9 @@
 //! A simplification is kept only if the run still violates the same property.
 //!
 //! The first phase shortens the plan. The random faults (the *weather*) are recorded as a list, so
-//! that each lost message can be removed separately. Then groups of events are removed, starting
-//! with large groups (*ddmin*, Zeller and Hildebrandt, 2002). Finally, nodes and non-default
-//! settings are removed.
+//! that each fault, such as the loss of a message, can be removed separately. Then groups of events
+//! are removed, starting with large groups (*ddmin*, Zeller and Hildebrandt, 2002). Finally, nodes
+//! and non-default settings are removed.
 //!
 //! The second phase shortens the story. The clocks no longer tick on their own: each tick becomes
 //! an event in the plan, which can be removed. A node is told to start an election instead of
