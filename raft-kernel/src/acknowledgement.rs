@@ -29,7 +29,7 @@ impl<S: Storage> Raft<S> {
         // Reuse the memory for the next messages.
         reuse(&mut self.messages_after_append, &mut to_self);
         if let Some(last) = ack.last {
-            // An acknowledgement from an earlier term proves nothing. Since that write, the entry
+            // An acknowledgement from an earlier term proves nothing. After that write, the entry
             // may have been replaced in the log and then appended again. The write of the
             // replacement may still be queued, and would then overwrite the entry on disk (trap 3).
             let counts = ack.term == self.term && self.log.stable_to(last);

@@ -25,8 +25,8 @@ use crate::{Index, NodeId};
 pub enum Change {
     /// Adds the node as a voter, or promotes it if it is a learner.
     AddVoter(NodeId),
-    /// Adds the node as a learner, or demotes it if it is a voter. A learner receives the log but
-    /// cannot vote.
+    /// Adds the node as a learner, or demotes it if it is a voter. A learner receives the log,
+    /// but its vote is not counted.
     AddLearner(NodeId),
     /// Removes the node.
     Remove(NodeId),

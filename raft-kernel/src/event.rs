@@ -44,7 +44,8 @@ pub enum Event {
         /// The candidate or pre-candidate.
         candidate: NodeId,
     },
-    /// The node learned from a refused vote that more entries are committed.
+    /// The node learned that more entries are committed, either from a vote request that it refused
+    /// or from a refusal of its own request.
     LearnedCommit {
         /// The other node: either the voter that refused this node's request, or the candidate that
         /// this node refused.

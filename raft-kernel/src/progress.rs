@@ -38,7 +38,7 @@ pub struct Progress {
     pub pending_snapshot: Index,
     /// Whether the follower has responded since the last quorum check.
     pub recently_active: bool,
-    /// Whether the follower is a learner, which cannot vote.
+    /// Whether the follower is a learner, whose vote is not counted.
     pub is_learner: bool,
     /// Whether appends are paused until the follower responds to an append or a heartbeat.
     pub(crate) paused_until_answer: bool,

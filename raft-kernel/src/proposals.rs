@@ -90,7 +90,7 @@ impl<S: Storage> Raft<S> {
             return Err(DropReason::Exhausted);
         }
         // Always accept empty payloads. If no other proposal is pending, accept a proposal of any
-        // size. Otherwise, the limit could refuse a proposal forever (trap 18).
+        // size. Without these exceptions, the limit could refuse a proposal forever (trap 18).
         let bytes = total_len(payloads);
         let waiting = self.uncommitted_bytes;
         if waiting > 0 && bytes > 0 && waiting.saturating_add(bytes) > self.max_uncommitted_bytes {

@@ -192,10 +192,11 @@ impl<S: Storage> RawNode<S> {
     /// Starts an election immediately.
     ///
     /// If the node cannot start one, this does nothing and emits [`Event::CampaignRefused`] with
-    /// the reason. This happens if the node is already the leader, cannot vote, has heard from a
-    /// leader that may use a lease, has storage that does not respond, or has reached the highest
-    /// term. It also happens if the node has not applied a committed configuration change yet, as
-    /// is the case right after a [bootstrap](RawNode::bootstrap).
+    /// the reason. This happens if the node is already the leader, is not a voter, has a pending
+    /// snapshot, has heard from a leader that may use a lease, has storage that does not respond,
+    /// or has reached the highest term or index. It also happens if the node has not applied a
+    /// committed configuration change yet, as is the case right after a
+    /// [bootstrap](RawNode::bootstrap).
     pub fn campaign(&mut self) -> Result<(), Error> {
         self.guarded(Raft::campaign)
     }
@@ -250,8 +251,8 @@ impl<S: Storage> RawNode<S> {
     /// transfer after an election timeout.
     ///
     /// # Errors
-    /// On the leader, returns [`Error::CannotTransfer`] if `transferee` cannot vote. On all other
-    /// nodes, returns [`Error::RequestDropped`] if there is no known leader.
+    /// On the leader, returns [`Error::CannotTransfer`] if `transferee` is not a voter. On all
+    /// other nodes, returns [`Error::RequestDropped`] if there is no known leader.
     pub fn transfer_leader(&mut self, transferee: NodeId) -> Result<(), Error> {
         self.guarded(|raft| raft.transfer_leader(transferee))
     }

@@ -67,7 +67,7 @@ pub struct ConfState {
     pub voters: Vec<NodeId>,
     /// In a joint configuration, the outgoing voters.
     pub voters_outgoing: Vec<NodeId>,
-    /// Nodes that receive the log but cannot vote (dissertation, section 4.2.1).
+    /// Nodes that receive the log, but whose votes are not counted (dissertation, section 4.2.1).
     pub learners: Vec<NodeId>,
     /// Outgoing voters that become learners when the joint configuration is left.
     pub learners_next: Vec<NodeId>,

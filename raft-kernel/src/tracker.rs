@@ -15,7 +15,7 @@ use crate::{Index, NodeId};
 pub struct Configuration {
     /// The voters.
     pub voters: JointConfig,
-    /// Nodes that receive the log but cannot vote.
+    /// Nodes that receive the log, but whose votes are not counted.
     pub learners: NodeSet,
     /// Outgoing voters that become learners when the joint configuration is left.
     pub learners_next: NodeSet,
