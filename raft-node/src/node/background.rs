@@ -42,7 +42,7 @@ pub(super) async fn find_members<T: Transport>(
                     continue;
                 }
                 (Err(why), _) => tracing::debug!("no member at {address}: {why}"),
-                _ => tracing::debug!("the member at {address} does not know the others"),
+                _ => tracing::debug!("got no addresses from the member at {address}"),
             }
             silent.push(address);
         }

@@ -22,8 +22,8 @@ use crate::timeline::{InFlight, Timeline};
 use crate::transport::{Arrival, Delivery, Links, SendingSnapshots, Transport};
 use crate::work::{Applied, Members};
 
-const REMOVED: &str = "this node was removed from its cluster. To replace it, start a new node in \
-    another directory";
+const REMOVED: &str = "this node was removed from its cluster. To replace this node, start a new \
+    node in another directory";
 
 /// The maximum number of events to take from each channel before asking the engine for work.
 const AT_ONCE: usize = 512;

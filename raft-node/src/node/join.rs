@@ -80,8 +80,8 @@ impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
             }
             if silent != reported {
                 tracing::warn!(
-                    "creating the cluster once a majority of its first members has started; waiting \
-                     for {}",
+                    "waiting for {}: the cluster is created once a majority of its initial members \
+                     has started",
                     silent.join(", ")
                 );
             }

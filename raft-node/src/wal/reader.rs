@@ -44,7 +44,7 @@ impl<D: Directory> WalReader<D> {
         self.positions().last()
     }
 
-    /// The term at `index`, or `None` unless the index is in the log or immediately precedes it.
+    /// The term at `index`, if that index is in the log or immediately precedes the log.
     pub fn term(&self, index: Index) -> Option<Term> {
         self.positions().term(index)
     }
