@@ -236,7 +236,7 @@ impl<N: Replica> Member<N> {
             // the closure below once immediately and then after each input, so the second call
             // means that new input has arrived.
             let mut calls = 0;
-            self.wait_for(remaining, "something happens", move |_| {
+            self.wait_for(remaining, "it has new input", move |_| {
                 calls += 1;
                 calls > 1
             })?;

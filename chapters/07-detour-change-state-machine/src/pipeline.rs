@@ -129,7 +129,7 @@ where
                 // call means that new input has arrived.
                 let mut calls = 0;
                 self.member(asked.to)?
-                    .wait_until("something happens", move |_| {
+                    .wait_until("it has new input", move |_| {
                         calls += 1;
                         calls > 1
                     })?;

@@ -64,7 +64,7 @@ pub struct NotANumber {
 
 impl fmt::Display for NotANumber {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "a number has 8 bytes, but this has {}", self.length)
+        write!(f, "expected 8 bytes for a number, but got {}", self.length)
     }
 }
 

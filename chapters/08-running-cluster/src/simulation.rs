@@ -254,8 +254,8 @@ impl<N: Simulated> Simulation<N> {
         Ok(Some(turn))
     }
 
-    /// Whether the faults have ended, every proposal has an answer, and all nodes have applied the
-    /// whole log.
+    /// Whether the faults have ended, no proposal is pending, and every node is running and has
+    /// applied all entries that any node has applied.
     // ANCHOR: is_over
     fn is_over(&self) -> Result<bool, Violation> {
         let Some(calm_since) = self.calm_since else {

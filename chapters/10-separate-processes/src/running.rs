@@ -1,9 +1,9 @@
 //! A program that runs a node: logging, the prompt, and shutdown.
 //!
 //! Standard output is for the user of the node, and standard error for its operator. The exit code
-//! is 0 if the node ended as requested, and 1 if it could not continue or did not end in time.
-//! Ctrl-C and SIGTERM end the program within a second, even if something hangs. On Windows, closing
-//! the console window has the same effect.
+//! is 0 if the node ended as requested, 1 if it could not continue or did not end in time, and 2 if
+//! `RUST_LOG` is invalid. Ctrl-C and SIGTERM end the program within a second, even if
+//! something hangs. On Windows, closing the console window has the same effect.
 
 use std::error::Error;
 use std::io::{self, StdinLock, Write};

@@ -366,8 +366,8 @@ fn check_consistency(contents: &Contents) -> Result<(), String> {
     }
     if !(compacted.index..=last.index).contains(&snapshot.index) {
         return Err(format!(
-            "the snapshot ends at {}, which is not between {} and {}, where the log begins and \
-             ends",
+            "the snapshot ends at {}, which is not between {} (the last compacted entry) and {} \
+             (the end of the log)",
             snapshot.index, compacted.index, last.index
         ));
     }
@@ -384,8 +384,8 @@ fn check_consistency(contents: &Contents) -> Result<(), String> {
     let hard_state = contents.hard_state;
     if !(snapshot.index..=last.index).contains(&hard_state.commit) && hard_state.commit != 0 {
         return Err(format!(
-            "the commit index is {}, which is not between {} and {}, where the snapshot and the log \
-             end",
+            "the commit index is {}, which is not between {} (the end of the snapshot) and {} (the \
+             end of the log)",
             hard_state.commit, snapshot.index, last.index
         ));
     }

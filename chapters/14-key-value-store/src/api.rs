@@ -287,8 +287,11 @@ pub enum Error {
 pub const MAX_OPERATIONS: usize = 128;
 
 /// The maximum size of the keys and values that a transaction or a deletion may return, in bytes. A
-/// [`View`](crate::View) checks this limit, but [`Store::apply`](crate::Store::apply) does not. A
-/// standalone [`Range`] has no limit.
+/// deletion returns the deleted keys and values only if `prev_kv` is set.
+///
+/// [`Store::apply`](crate::Store::apply) does not check this limit, so call
+/// [`View::check_answer`](crate::View::check_answer) before proposing such a command.
+/// [`View::txn`](crate::View::txn) checks the limit itself. A standalone [`Range`] has no limit.
 pub const MAX_ANSWER: usize = 128 << 20;
 
 /// The maximum time to live of a lease, in seconds.

@@ -32,7 +32,8 @@ fn create_file(path: &Path) -> io::Result<()> {
     std::fs::write(&unfinished, b"")?;
     drop(Database::create(&unfinished).map_err(failed)?);
     std::fs::rename(&unfinished, path)?;
-    // Windows cannot sync directories, and does not need to.
+    // Windows cannot open a directory like a file, so the sync is skipped there. A crash may then
+    // undo the rename.
     #[cfg(unix)]
     if let Some(directory) = path.parent() {
         let is_here = directory.as_os_str().is_empty();

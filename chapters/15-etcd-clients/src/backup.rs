@@ -2,8 +2,8 @@
 //!
 //! A backup has three parts: the state, zero padding, and 8 bytes with the length of the state. The
 //! padding makes the size of the backup a multiple of 512 bytes. In the file that `etcdctl` saves,
-//! the backup is followed by its SHA-256, which takes 32 bytes. So the hash is present if the file
-//! size modulo 512 is 32.
+//! the backup is followed by its SHA-256, which takes 32 bytes. So the size of a complete file
+//! modulo 512 is 32, and a file of any other size is rejected.
 
 use std::collections::BTreeMap;
 use std::fs::File;

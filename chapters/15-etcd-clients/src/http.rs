@@ -131,7 +131,7 @@ impl Site {
         page.begin(
             "etcd_server_version",
             "gauge",
-            "The version of etcd whose API this is.",
+            "The version of the etcd API that this member implements.",
         );
         page.sample("etcd_server_version", &labels, 1);
         let gauges = [
@@ -181,7 +181,7 @@ impl Site {
             let size = "etcd_mvcc_db_total_size_in_bytes";
             page.single(size, "gauge", "The size of the database.", total);
             let in_use = "etcd_mvcc_db_total_size_in_use_in_bytes";
-            page.single(in_use, "gauge", "The size of the data in it.", used);
+            page.single(in_use, "gauge", "The used size of the database.", used);
             let revision = "etcd_debugging_mvcc_current_revision";
             page.single(
                 revision,

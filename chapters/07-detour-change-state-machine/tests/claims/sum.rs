@@ -59,7 +59,7 @@ proptest! {
             .prop_filter("eight bytes are a number", |bytes| bytes.len() != 8),
     ) {
         let mut sum = sum_of(&[7]);
-        let says = format!("a number has 8 bytes, but this has {}", bytes.len());
+        let says = format!("expected 8 bytes for a number, but got {}", bytes.len());
         let refused = sum.apply(&bytes).expect_err("no number");
         prop_assert_eq!(refused.to_string(), says.clone(), "{}", replay());
         prop_assert_eq!(sum, sum_of(&[7]), "{}", replay());

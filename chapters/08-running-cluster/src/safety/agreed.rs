@@ -105,7 +105,10 @@ impl Agreed {
         if index == 0 || self.term(index) == Some(term) {
             return Ok(());
         }
-        let what = format!("node {id} has a snapshot up to entry {index} of term {term}");
+        let what = format!(
+            "node {id} has a snapshot up to entry {index} of term {term}, but no node has applied \
+             such an entry"
+        );
         Err(Violation::of(Property::StateMachineSafety, what))
     }
 
@@ -115,7 +118,8 @@ impl Agreed {
         if total == expected {
             return Ok(());
         }
-        let what = format!("node {id} has {total} after entry {index}, expected {expected}");
+        let what =
+            format!("node {id} has the sum {total} after entry {index}, expected {expected}");
         Err(Violation::of(Property::State, what))
     }
 

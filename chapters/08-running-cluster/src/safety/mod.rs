@@ -95,7 +95,7 @@ impl Safety {
         let applied = seen.applied;
         if status.applied != applied {
             let what = format!(
-                "node {id} claims to have applied {} entries, not {applied}",
+                "node {id} reports {} applied entries, but has applied {applied}",
                 status.applied
             );
             return Err(Violation::of(Property::OnceInOrder, what));

@@ -467,7 +467,7 @@ fn a_wrong_applied_index_is_detected() {
     let shown = scene.shown(1, &turn(None, &[], &[]));
     breaks(
         Property::OnceInOrder,
-        "node 1 claims to have applied 3 entries, not 4",
+        "node 1 reports 3 applied entries, but has applied 4",
         shown,
     );
 }
@@ -494,7 +494,7 @@ fn a_state_that_does_not_match_the_log_is_detected() {
     let shown = scene.shown(1, &turn(None, &[], &[]));
     breaks(
         Property::State,
-        "node 1 has 20 after entry 4, expected 10",
+        "node 1 has the sum 20 after entry 4, expected 10",
         shown,
     );
 
@@ -502,7 +502,7 @@ fn a_state_that_does_not_match_the_log_is_detected() {
     scene.actor(2).total = 10;
     breaks(
         Property::State,
-        "node 2 has 10 after entry 0, expected 0",
+        "node 2 has the sum 10 after entry 0, expected 0",
         scene.starts(2),
     );
 }

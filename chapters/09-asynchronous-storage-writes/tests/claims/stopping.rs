@@ -102,7 +102,7 @@ fn a_failing_state_machine_stops_its_node_and_the_error_has_the_reason() {
     let error = node.stop().err().expect("it failed").to_string();
     assert_eq!(
         error,
-        "the apply thread failed: a number has 8 bytes, but this has 3"
+        "the apply thread failed: expected 8 bytes for a number, but got 3"
     );
 }
 

@@ -11,8 +11,8 @@ use super::Event;
 const EVENTS: usize = 1024;
 
 /// The maximum total size of the queued frames in bytes. This limit counts the frames as they
-/// arrive, before decoding. A frame from a malicious sender can grow to ten times its size when it
-/// is decoded.
+/// arrive, before decoding. A frame from a malicious sender can need many times its size in
+/// memory once it is decoded. The `codec` module gives the upper bound.
 const BYTES: usize = 32 << 20;
 
 /// A queued event. Its size counts towards the queue's limit until this value is dropped.

@@ -269,7 +269,8 @@ pub enum SnapshotFrame {
         data: Bytes,
     },
     /// Acknowledges the data received so far. The acknowledgement of the last piece also means that
-    /// the receiver has passed the snapshot to its engine.
+    /// the receiver has queued the snapshot for its event loop. The engine may not have seen it
+    /// yet.
     Arrived {
         /// The number of the transfer.
         transfer: u64,

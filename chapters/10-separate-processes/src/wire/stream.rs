@@ -64,8 +64,8 @@ impl fmt::Display for StreamError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             StreamError::Closed => f.write_str("the other side closed the connection"),
-            StreamError::HalfAFrame => f.write_str("it ended in the middle of a frame"),
-            StreamError::TooSlow => write!(f, "a frame took more than {FRAME_TIME:?}"),
+            StreamError::HalfAFrame => f.write_str("the connection ended in the middle of a frame"),
+            StreamError::TooSlow => f.write_str("no complete frame arrived in time"),
             StreamError::Silent => f.write_str("no data received before the timeout"),
             StreamError::Stuck => write!(f, "nothing could be written for {WRITE_TIME:?}"),
             StreamError::TooLong(length) => write!(
@@ -77,7 +77,8 @@ impl fmt::Display for StreamError {
             StreamError::NotOurProtocol => f.write_str("the other side speaks another protocol"),
             StreamError::OtherVersion(version) => write!(
                 f,
-                "the other side speaks version {version} of the protocol, this node version {VERSION}"
+                "the other side speaks version {version} of the protocol, but this node speaks \
+                 version {VERSION}"
             ),
             StreamError::Unexpected(what) => write!(f, "{what} is not expected here"),
             StreamError::Io(error) => error.fmt(f),

@@ -3,7 +3,7 @@
 //! The leader ends leases, but clients renew them on any member. The renewals go through the log.
 //! So each member knows how long a lease has left, and does not have to ask the leader through its
 //! client port. A member batches up to 4096 renewals received within 100 ms into one log entry. So
-//! thousands of leases need no more entries than a single lease.
+//! it proposes at most ten renewal entries per second, however many leases there are.
 
 mod clocks;
 mod replicated;
