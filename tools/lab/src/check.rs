@@ -80,7 +80,7 @@ pub(crate) fn labs(root: &Path, labs: &[&Lab], mode: Mode) -> Result<bool, Failu
     })?;
     let all = labs.len();
     match wrong {
-        0 => say!("all labs work: {all}"),
+        0 => say!("{all} of {all} labs passed"),
         _ => say!("{wrong} of {all} labs failed"),
     }
     Ok(wrong == 0)

@@ -34,7 +34,8 @@ usage: cargo lab                   lists the labs
 
 options of `try` (`cargo sim --help` says more about the first three):
   --seeds A..B     searches these seeds [1..20000]
-  --lean WORDS     uses the same settings for all clusters, as in 'nodes=3 changes=0'
+  --lean WORDS     uses the same settings for all clusters, as in 'nodes=3 changes=0';
+                   has no effect on changes to raft-node/
   --property NAME  looks for violations of this property only
 
   --out DIR        the folder for the files of `module` [target/playground]
@@ -42,7 +43,7 @@ options of `try` (`cargo sim --help` says more about the first three):
   --root DIR       the repository [the one that contains the current folder]
   --help           shows this help
 
-All results are in target/labs. Only `undo` changes your files.
+All results are in target/labs. Only `undo` and `record` change your files.
 Exit code: 0 if the command did its work, whether or not it found a failure; 1 if it could
 not; 2 if the command line is wrong.";
 
@@ -190,7 +191,7 @@ fn command(mut words: Vec<String>, hunt: Hunt, limit: Duration) -> Result<Comman
         "module" => Ok(Command::Module(words, None)),
         "try" => match &words[..] {
             [given] => Ok(Command::Try(given.into(), hunt, limit)),
-            _ => Err("`try` takes one file with a diff, as in `cargo lab try my.diff`".into()),
+            _ => Err("`try` takes one folder or diff file, as in `cargo lab try my.diff`".into()),
         },
         "undo" => match &words[..] {
             [file] => Ok(Command::Undo(file.into())),

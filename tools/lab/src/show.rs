@@ -64,7 +64,7 @@ pub(crate) fn lab(root: &Path, lab: &Lab, limit: Duration) -> Result<(), Failure
             let why = format!("the engine's test {test} passes despite the bug");
             Err(Failure::Failed(why))
         } else {
-            say!("The engine's test {test} finds it: it fails.");
+            say!("The engine's test {test} fails, so it detects the bug.");
             Ok(())
         };
     }

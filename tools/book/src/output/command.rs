@@ -48,7 +48,7 @@ impl CargoCommand {
     pub(crate) fn parse(text: &str, workspace: &Workspace) -> Result<Self, Problem> {
         if let Some(sign) = shell_character(text) {
             return Err(Problem::new(
-                format!("`{text}` needs a shell for `{sign}`; output blocks have none"),
+                format!("`{text}` needs a shell for `{sign}`, but output blocks run without one"),
                 "quote the character, or show the command in a sh block, which is not run",
             ));
         }

@@ -66,6 +66,10 @@ impl Sessions {
         let outputs = split(&printed.lines, &commands);
         match outputs.into_iter().nth(place) {
             Some(output) if printed.ending == Ending::Exit(0) => Ok(output),
+            None if printed.ending == Ending::Exit(0) => Err(Problem::new(
+                format!("the session of this page did not echo `$ {}`", step.command),
+                format!("make the example `{EXAMPLE}` of `{package}` echo each command in order"),
+            )),
             _ => Err(Problem::new(
                 format!(
                     "the session of this page {}{}",

@@ -13,7 +13,7 @@ use crate::finding::Problem;
 use crate::workspace::Workspace;
 
 const HOW_TO_WRITE: &str = "write lines `# note: …` and `# command: …`, then a line of column \
-     names, then rows with as many cells, all separated by commas";
+     names, then rows with one cell for each column, all separated by commas";
 
 /// Returns the table for a file.
 pub(crate) fn expand(

@@ -127,7 +127,7 @@ fn commands_do_not_run_in_a_shell() {
     fails(
         "```console\n$ cargo run -p ch01-program | head\n[...]\n```",
         4,
-        "`cargo run -p ch01-program | head` needs a shell for `|`; output blocks have none\n",
+        "`cargo run -p ch01-program | head` needs a shell for `|`, but output blocks run without one\n",
     );
 }
 

@@ -71,7 +71,8 @@ pub(crate) struct Sender<'a> {
     pub(crate) key: &'a str,
     /// The student's name.
     pub(crate) name: &'a str,
-    /// The original name of the file. Empty for a folder.
+    /// The original name of the file. Empty for a folder, and for the text file that Blackboard
+    /// adds to each submission.
     pub(crate) file: &'a str,
 }
 

@@ -3,7 +3,9 @@
 //! The parser supports `git diff` with most options, `git show`, `git format-patch`, `diff -u`,
 //! `diff -c` and plain `diff`. The diff may have colour codes, indentation and other text around
 //! it. The rule: an unclear diff is rejected with an error that says what to do. The parser does
-//! not guess, because testing a misread change would prove nothing.
+//! not guess, because testing a misread change would prove nothing. There is one exception: if the
+//! text ends a few lines before the end of a unified hunk, the parser assumes that the missing
+//! lines are blank context lines.
 //!
 //! | module | what it does |
 //! |---|---|

@@ -158,8 +158,8 @@ impl fmt::Display for Action {
                 down,
             } => write!(
                 f,
-                "{on} crashes during its next write, for {} ticks; that write is {write}, its state \
-                 machine is {}",
+                "{on} crashes during its next write and stays down for {} ticks; that write is \
+                 {write}, its state machine is {}",
                 Ticks(*down),
                 if *keeps_machine { "kept" } else { "lost" },
             ),
@@ -181,7 +181,7 @@ impl fmt::Display for Action {
             Action::Weather { weather, lasting } => write!(
                 f,
                 "for {} ticks {}% of messages are lost, {}% arrive twice, {}% arrive up to {} ticks \
-                 late, and {}% of writes take up to {} ticks",
+                 late, and {}% of writes take up to {} ticks longer",
                 Ticks(*lasting),
                 weather.lost,
                 weather.twice,
@@ -263,9 +263,9 @@ impl fmt::Display for Plan {
         for (node, id) in settings.nodes.iter().zip(1..) {
             writeln!(
                 f,
-                "n{id}: a tick takes {}, a write {}, {}{}{}",
-                node.tick,
-                node.write,
+                "n{id}: clock period {} ticks, write time {} ticks, {}{}{}",
+                Ticks(node.tick),
+                Ticks(node.write),
                 if node.asynchronous {
                     "asynchronous"
                 } else {

@@ -209,8 +209,8 @@ impl World<'_> {
             return Ok(());
         };
         let what = format!(
-            "n{id} votes for n{candidate} {ticks} ticks after it heard from n{leader}, which may \
-             answer reads by its lease"
+            "n{id} votes for n{candidate} only {ticks} ticks after it heard from n{leader}, which \
+             may answer reads by its lease"
         );
         self.checks
             .judge(Err(Violation::new(Property::FreshReads, what)))

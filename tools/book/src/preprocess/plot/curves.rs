@@ -53,7 +53,10 @@ fn render(lines: &[String]) -> Result<String, String> {
     let periods = periods.map(period).collect::<Result<Vec<_>, _>>()?;
     let columns = columns(lines)?;
     let (time, series) = columns.split_first().ok_or("there are no columns")?;
-    if time.values.len() < 2 || !time.values.is_sorted_by(|a, b| a < b) {
+    if time.values.len() < 2 {
+        return Err("there are fewer than two rows".to_owned());
+    }
+    if !time.values.is_sorted_by(|a, b| a < b) {
         return Err("the first column is not increasing".to_owned());
     }
     let ranges: Vec<_> = series.iter().map(|column| column.in_words(time)).collect();
