@@ -352,7 +352,10 @@ fn a_bug_that_the_simulator_cannot_see_is_noticed_by_a_test() {
     assert_says(&said, &["found by the test voting::once"]);
     assert_says(
         &tiny.run("1").1,
-        &["Nobody counts.", "voting::once fails, so it detects the bug"],
+        &[
+            "Nobody counts.",
+            "voting::once fails, so it detects the bug",
+        ],
     );
     for (test, why) in [
         ("voting::any", "passes despite the bug"),
