@@ -146,6 +146,35 @@ fn no_changed_byte_or_truncation_silently_loses_an_entry() {
     );
 }
 
+/// A zeroed sector looks like a torn write. Only the frames after it show that it is not one.
+#[test]
+fn a_zeroed_sector_before_a_valid_frame_is_damage() {
+    let directory = SimulatedDirectory::new();
+    let settings = WalSettings {
+        segment_bytes: 8192,
+        ..SMALL
+    };
+    let mut log = Wal::open(directory.clone(), settings).expect("an empty directory");
+    let mut last_frame = 0;
+    for index in 1..=12 {
+        last_frame = usize::try_from(log.segment.end).expect("it is small");
+        log.append(&[entry(index, 1, 200)]).expect("it follows");
+        log.sync().expect("the disk works");
+    }
+    let name = segment::name(1);
+    let sectors = 1..last_frame / SECTOR;
+    assert!(sectors.len() > 3, "{sectors:?}");
+    for sector in sectors {
+        let copy = directory.after_crash(Fate::Kept);
+        let mut bytes = copy.read(&name).expect("it is there");
+        bytes[sector * SECTOR..][..SECTOR].fill(0);
+        copy.write(&name, bytes);
+        let error = Wal::open(copy, settings).err();
+        let is_reported = matches!(error, Some(LogError::Damaged { .. }));
+        assert!(is_reported, "sector {sector}: {error:?}");
+    }
+}
+
 #[test]
 fn the_error_names_a_missing_segment() {
     let (directory, _) = example();
