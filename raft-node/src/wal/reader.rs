@@ -81,9 +81,10 @@ impl<D: Directory> WalReader<D> {
         };
         let next = in_files.start + entries.len() as u64;
         let positions = self.positions();
-        // Use the cache only if it still holds the rest of the range: entries may have been evicted
-        // or removed meanwhile.
+        // Use the cache only if it still continues what was read: entries may have been evicted,
+        // removed or replaced meanwhile.
         if next == in_files.end
+            && entries.last().map(|last| last.term) == positions.term(next - 1)
             && positions.first_cached() <= next
             && range.end <= positions.last() + 1
         {
