@@ -19,7 +19,8 @@ const LINE: &str = "Five clients want the lock. Their keys are update/a to updat
 
 fn holders(places: &[Place]) -> Vec<&str> {
     let keys = places.iter().map(|place| place.key.as_str());
-    keys.filter(|key| next(places, key) == Next::Work).collect()
+    let works = |key: &&str| matches!(next(places, key), Next::Work);
+    keys.filter(works).collect()
 }
 
 #[test]
@@ -52,7 +53,10 @@ fn a_release_wakes_up_one_client() {
     let mut places = places();
     let mut order = Vec::new();
     while let Some(holder) = holders(&places).first().map(ToString::to_string) {
-        let watching = |place: &&Place| next(&places, &place.key) == Next::Watch(holder.clone());
+        let watching = |place: &&Place| match next(&places, &place.key) {
+            Next::Watch(key) => key == holder,
+            _ => false,
+        };
         let woken: Vec<String> = places
             .iter()
             .filter(watching)
@@ -82,7 +86,7 @@ fn a_client_without_a_key_does_not_have_the_lock() {
         let count = places.len();
         let next = next(&places, "update/f");
         assert!(
-            next == Next::Enter,
+            matches!(next, Next::Enter),
             "A client looks for its key update/f, but there are only {count} others. You return \
              {next:?}. Its lease has expired, and another client may have the lock. It has to \
              write a new key and wait again."
