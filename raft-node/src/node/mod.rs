@@ -5,6 +5,8 @@ mod builder;
 mod driver;
 mod join;
 mod membership;
+#[cfg(debug_assertions)]
+mod precompiled;
 mod process;
 mod reading;
 mod replication;
