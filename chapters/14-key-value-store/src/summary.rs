@@ -2,8 +2,8 @@
 //!
 //! A put needs the `create_revision`, the `version` and the `lease` of the key that it overwrites,
 //! but not the old value. In a large store, reading these numbers from the table of changes means
-//! waiting for the disk. A summary takes about 5 to 20 bytes, so the summaries of millions of keys
-//! fit in the cache.
+//! waiting for the disk. A summary consists of five numbers, most of them small, so the summaries
+//! of millions of keys fit in the cache.
 //!
 //! A row of the table [`SUMMARIES`] is a block of up to [`BLOCK`] summaries, in the order of their
 //! changes. The row's key is the [`Place`] of the block's last change, and stays the same if that
@@ -19,7 +19,7 @@ use std::io;
 use std::ops::Range;
 
 use bytes::Bytes;
-use redb::{ReadableTable, Table, WriteTransaction};
+use redb::{AccessGuard, ReadableTable, Table, WriteTransaction};
 
 use crate::api::{KeyValue, LeaseId, Revision};
 use crate::file::{SUMMARIES, failed};
@@ -90,7 +90,11 @@ pub(crate) fn find(
     key: &Bytes,
     place: Place,
 ) -> io::Result<Option<KeyValue>> {
-    Ok(search(table, place)?.map(|Found { summary, .. }| KeyValue {
+    let Some((last, block)) = row(table, place)? else {
+        return Ok(None);
+    };
+    let found = search(block.value(), last, place)?;
+    Ok(found.map(|(summary, _)| KeyValue {
         key: key.clone(),
         create_revision: place.0.wrapping_sub(summary.age),
         mod_revision: place.0,
@@ -102,54 +106,43 @@ pub(crate) fn find(
 
 /// Deletes the summary of the change at `place`, if there is one.
 pub(crate) fn remove(table: &mut Table<Place, &'static [u8]>, place: Place) -> io::Result<()> {
-    let Some(found) = search(table, place)? else {
-        return Ok(());
-    };
-    let rest = match table.get(found.last).map_err(failed)? {
-        Some(block) => {
-            let mut rest = block.value().to_vec();
-            rest.drain(found.bytes);
-            rest
-        }
-        None => return Err(damaged()),
+    let (last, rest) = {
+        let Some((last, block)) = row(table, place)? else {
+            return Ok(());
+        };
+        let block = block.value();
+        let Some((_, bytes)) = search(block, last, place)? else {
+            return Ok(());
+        };
+        (last, [&block[..bytes.start], &block[bytes.end..]].concat())
     };
     let changed = if rest.is_empty() {
-        table.remove(found.last)
+        table.remove(last)
     } else {
-        table.insert(found.last, &rest[..])
+        table.insert(last, &rest[..])
     };
     changed.map(drop).map_err(failed)
 }
 
-/// A summary, and where it is stored.
-struct Found {
-    summary: Summary,
-    /// The key of its row.
-    last: Place,
-    /// Its position in the block.
-    bytes: Range<usize>,
+/// The only row that can contain the summary of the change at `place`: its key and its block.
+fn row<'t>(
+    table: &'t impl ReadableTable<Place, &'static [u8]>,
+    place: Place,
+) -> io::Result<Option<(Place, AccessGuard<'t, &'static [u8]>)>> {
+    let row = table.range(place..).map_err(failed)?.next();
+    let row = row.transpose().map_err(failed)?;
+    Ok(row.map(|(last, block)| (last.value(), block)))
 }
 
-fn search(
-    table: &impl ReadableTable<Place, &'static [u8]>,
-    place: Place,
-) -> io::Result<Option<Found>> {
-    let Some(row) = table.range(place..).map_err(failed)?.next() else {
-        return Ok(None);
-    };
-    let (last, block) = row.map_err(failed)?;
-    let (last, block) = (last.value(), block.value());
+/// Searches `block`, whose row has the key `last`. Returns the summary of the change at `place`,
+/// and the bytes of the block that encode it.
+fn search(block: &[u8], last: Place, place: Place) -> io::Result<Option<(Summary, Range<usize>)>> {
     let mut rest = block;
     while !rest.is_empty() {
         let start = block.len() - rest.len();
         let (at, summary) = Summary::take(&mut rest, last)?;
         if at >= place {
-            let bytes = start..block.len() - rest.len();
-            return Ok((at == place).then_some(Found {
-                summary,
-                last,
-                bytes,
-            }));
+            return Ok((at == place).then_some((summary, start..block.len() - rest.len())));
         }
     }
     Ok(None)
