@@ -131,6 +131,16 @@ mod tests {
         (store, events)
     }
 
+    /// The events of revision 7, without previous values.
+    fn first_overwrite(store: &Store) -> Vec<Event> {
+        let changes = store.reader().bare_events(7, 0).expect("it is in memory");
+        changes.expect("it is recent")[0].events.clone()
+    }
+
+    fn completing(store: &Store, readers: &Arc<Semaphore>, events: Vec<Event>) -> Completing {
+        Completing::new(store.reader(), Arc::clone(readers), 0, events)
+    }
+
     /// The key of each event in the next notification, with the size of its previous value.
     async fn next(events: &mut Subscription) -> Vec<(Bytes, Option<usize>)> {
         let Ok(News::Events(_, events)) = events.next().await else {
@@ -156,17 +166,44 @@ mod tests {
     #[tokio::test]
     async fn a_failed_read_keeps_the_events_and_frees_its_permit() {
         let (store, _) = overwritten();
-        let reader = store.reader();
-        let changes = reader.bare_events(7, 0).expect("it is in memory");
-        let events = changes.expect("it is recent")[0].events.clone();
         let readers = Arc::new(Semaphore::new(1));
-        let mut completing = Completing::new(reader, readers, 0, events);
+        let mut completing = completing(&store, &readers, first_overwrite(&store));
         drop(store);
         for _ in 0..2 {
             let error = completing.next().await.expect_err("the store is closed");
             assert_eq!(error.kind(), io::ErrorKind::NotConnected);
             assert!(!completing.is_done());
         }
+    }
+
+    #[tokio::test]
+    async fn a_read_waits_for_a_permit() {
+        let (store, _) = overwritten();
+        let readers = Arc::new(Semaphore::new(0));
+        let mut completing = completing(&store, &readers, first_overwrite(&store));
+        tokio::select! {
+            biased;
+            _ = completing.next() => panic!("there is no permit"),
+            () = std::future::ready(()) => {}
+        }
+        assert!(completing.reading.is_none());
+        readers.add_permits(1);
+        completing.next().await.expect("it is in memory");
+        assert_eq!(readers.available_permits(), 1);
+    }
+
+    #[tokio::test]
+    async fn a_part_ends_with_the_revision_that_reaches_the_limit_on_events() {
+        let (store, _) = overwritten();
+        let event = first_overwrite(&store).remove(0);
+        let three_per_revision = (1..).flat_map(|revision| {
+            let mut event = event.clone();
+            event.kv.mod_revision = revision;
+            vec![event; 3]
+        });
+        let events = three_per_revision.take(2 * EVENTS).collect();
+        let part = completing(&store, &Arc::new(Semaphore::new(1)), events).first_revisions();
+        assert_eq!(part.len(), EVENTS.next_multiple_of(3));
     }
 
     #[tokio::test]
