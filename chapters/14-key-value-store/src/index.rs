@@ -211,7 +211,7 @@ mod tests {
         apply(&mut store, put("a", 1));
         store.commit().expect("it is in memory");
         // Make so many changes that restoring the snapshot takes more than one chunk.
-        for _ in 0..100_000 {
+        for _ in 0..crate::snapshot::CHUNK {
             apply(&mut store, put("b", 0));
         }
         apply(&mut store, put("a", 0));

@@ -29,8 +29,9 @@ const MAGIC: &[u8; 16] = b"key-value store\x01";
 /// The maximum size of one record, in bytes. Commands are smaller.
 const MAX_RECORD: u64 = 1 << 30;
 
-/// The maximum number of changes in memory while a snapshot is read.
-const CHUNK: usize = 100_000;
+/// The maximum number of changes in memory while a snapshot is read. Unit tests use a smaller
+/// number, so that they can fill a chunk quickly.
+pub(crate) const CHUNK: usize = if cfg!(test) { 1000 } else { 100_000 };
 
 /// A store at one revision, ready to be written.
 pub(crate) struct Image {

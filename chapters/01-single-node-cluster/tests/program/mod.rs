@@ -2,6 +2,7 @@
 //! file.
 
 use std::process::{Command, Output};
+use std::sync::OnceLock;
 
 /// The number of characters that fit into a line of code on a page of the book. Readers would
 /// have to scroll sideways to read a longer one.
@@ -40,17 +41,22 @@ fn run(program: &str, args: &[&str]) -> Output {
         .expect("the chapter's program starts")
 }
 
+/// The program's output for seed 7. The tests share one run, because a story can take seconds.
+fn story(program: &str) -> &'static Output {
+    static STORY: OnceLock<Output> = OnceLock::new();
+    STORY.get_or_init(|| run(program, &["--seed", "7"]))
+}
+
 pub(crate) fn the_same_seed_prints_the_same_story(program: &str) {
-    let one = run(program, &["--seed", "7"]);
     let again = run(program, &["--seed=7"]);
+    let one = story(program);
     assert!(one.status.success(), "{one:?}");
     assert!(!one.stdout.is_empty());
     assert_eq!(one.stdout, again.stdout);
 }
 
 pub(crate) fn no_line_of_the_story_is_wider_than_the_books_page(program: &str) {
-    let story = run(program, &["--seed", "7"]);
-    let printed = String::from_utf8(story.stdout).expect("a story is text");
+    let printed = str::from_utf8(&story(program).stdout).expect("a story is text");
     let wider: Vec<&str> = printed
         .lines()
         .filter(|line| line.chars().count() > WIDTH)

@@ -18,10 +18,12 @@ fn number(text: &str, label: &str) -> u64 {
 
 #[test]
 fn with_any_seed_every_node_has_the_sum_that_the_proposer_counted() {
-    for seed in 0..3 {
-        let mut out = Vec::new();
-        ch07_detour_change_state_machine::story::tell_threads(seed, &mut out).expect("a story");
-        let text = String::from_utf8(out).expect("a story is text");
+    for seed in ["0", "1", "2"] {
+        let printed = Command::new(env!("CARGO_BIN_EXE_ch07-detour-change-state-machine"))
+            .args(["--threads", "--seed", seed])
+            .output()
+            .expect("the program starts");
+        let text = String::from_utf8(printed.stdout).expect("a story is text");
 
         assert_eq!(number(&text, "accepted"), 10_000, "seed {seed}\n{text}");
         assert_eq!(number(&text, "unknown"), 0, "seed {seed}\n{text}");
@@ -30,18 +32,9 @@ fn with_any_seed_every_node_has_the_sum_that_the_proposer_counted() {
         for node in ["node 1 ", "node 2 ", "node 3 "] {
             assert_eq!(number(&text, node), counted, "seed {seed}\n{text}");
         }
+        // Readers run the program with `--threads` first. This output must not contain the answers
+        // to the page's questions.
+        assert!(text.starts_with("With a thread for each node:"), "{text}");
+        assert!(!text.contains("log of node 1") && !text.contains("snapshots sent"));
     }
-}
-
-/// Readers run the program with `--threads` first. This output must not contain the answers to the
-/// page's questions.
-#[test]
-fn the_option_threads_leaves_out_the_parts_with_paces() {
-    let printed = Command::new(env!("CARGO_BIN_EXE_ch07-detour-change-state-machine"))
-        .arg("--threads")
-        .output()
-        .expect("the program starts");
-    let text = String::from_utf8(printed.stdout).expect("a story is text");
-    assert!(text.starts_with("With a thread for each node:"), "{text}");
-    assert!(!text.contains("log of node 1") && !text.contains("snapshots sent"));
 }
