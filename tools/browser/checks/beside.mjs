@@ -1,7 +1,7 @@
 // What lies beside the pages: the page for missing addresses, the one for printers, the
 // EPUB.
 
-import { badPictures, partsOutside, settled } from './in-page.mjs';
+import { badPictures, partsOutside, settled, visible } from './in-page.mjs';
 import { listen } from './page.mjs';
 import { close, nameOf, open } from '../views.mjs';
 
@@ -58,15 +58,8 @@ export function printed(browser, address, titles, view, found) {
             .forEach((title) => tell(`the page "${title}" is not on it`));
         await page.emulateMedia({ media: 'print' });
         const controls = '#mdbook-menu-bar, #mdbook-sidebar, .skip-link, .stepper-bar';
-        for (const control of await page.locator(controls).all()) {
-            if (await control.isVisible()) {
-                const { id, className } = await control.evaluate((it) => ({
-                    id: it.id,
-                    className: it.className,
-                }));
-                tell(`on paper there is still ${id ? `#${id}` : `.${className}`}`);
-            }
-        }
+        const names = await page.locator(controls).evaluateAll(visible);
+        new Set(names.filter(Boolean)).forEach((name) => tell(`on paper there is still ${name}`));
     });
 }
 

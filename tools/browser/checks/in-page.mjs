@@ -50,6 +50,18 @@ export function placeOf(element) {
     return element.contains(hit) ? place : { fault: `lies under <${hit.localName}${names}>` };
 }
 
+/**
+ * For each element, its selector if it is visible, and null if not. Playwright's `isVisible` takes
+ * one element at a time, and searches the whole page for each.
+ */
+export function visible(elements) {
+    return elements.map((it) => {
+        const { width, height } = it.getBoundingClientRect();
+        const isVisible = width > 0 && height > 0 && it.checkVisibility({ visibilityProperty: true });
+        return isVisible ? (it.id ? `#${it.id}` : `.${it.classList[0]}`) : null;
+    });
+}
+
 /** Parts that stick out of the window at a side, and that no box of theirs scrolls. */
 export function partsOutside() {
     const width = document.documentElement.clientWidth;

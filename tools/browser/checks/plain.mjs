@@ -1,6 +1,6 @@
 // Without scripts: the text is there, the contents open, and a diagram shows all of itself.
 
-import { partsOutside } from './in-page.mjs';
+import { partsOutside, visible } from './in-page.mjs';
 import { HEIGHT, PATIENCE, close } from '../views.mjs';
 
 const WIDTH = 390;
@@ -24,9 +24,8 @@ export async function check(browser, address, path, found) {
             await summary.click();
         }
         for (const figure of await page.locator('figure.stepper').all()) {
-            const events = await figure.locator('g.event').all();
-            const shown = await Promise.all(events.map((event) => event.isVisible()));
-            if (events.length === 0 || shown.includes(false)) {
+            const events = await figure.locator('g.event').evaluateAll(visible);
+            if (events.length === 0 || events.includes(null)) {
                 tell('a diagram does not show all of its events');
             }
             if (await figure.locator('.stepper-bar').isVisible()) {

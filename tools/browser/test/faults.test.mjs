@@ -141,12 +141,14 @@ test('a page for missing addresses without its styles is named', async () => {
     assertNamed(faults, 'a missing address', '.css got 404');
 });
 
-test('a page that is not printed is named', async () => {
-    const without = (page) => page.replace(/<h1 id="glossary">.*?<\/h1>/s, '');
-    const faults = await site.faultsWith('print.html', without, (found) => (
+test('a page that is not printed, and a control that is, are named', async () => {
+    const planted = inMain('<style>#mdbook-menu-bar { display: flex !important }</style>');
+    const faults = await site.faultsWith('print.html', planted, (found) => (
         beside.printed(browser, site.address, ['Glossary'], DESK, found)
     ));
     assertNamed(faults, 'print.html', 'the page "Glossary" is not on it');
+    assertNamed(faults, 'print.html', 'on paper there is still #mdbook-menu-bar');
+    assert.equal(faults.length, 2, faults.join('\n'));
 });
 
 test('an EPUB that is none is named', async () => {
