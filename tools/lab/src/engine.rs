@@ -51,12 +51,16 @@ const NODE_PARTS: [&str; 2] = ["examples", "README.md"];
 
 /// The compiler's settings for the simulator. Searches are short, so compiling fast matters more
 /// than running fast: these settings minimize the total processor time for compiling and searching.
-/// `lto` must be off, because it causes link errors in some incremental builds.
+/// `lto` must be off, because it causes link errors in some incremental builds. The engine's tests
+/// use the profile `dev`.
 const PROFILE: &str = "
 [release]
 opt-level = 1
 incremental = true
 lto = \"off\"
+
+[dev]
+debug = false
 ";
 
 /// Shown while the compiler works.
@@ -133,7 +137,7 @@ impl Workshop {
             .entry("profile")
             .or_insert_with(|| Table::new().into());
         if let (Some(profiles), Ok(profile)) = (profiles.as_table_mut(), PROFILE.parse::<Table>()) {
-            // Keep only the playground's profile: the `dev` profile names packages that the copy
+            // Keep only the playground's profile: the repository's `dev` profile names packages that the copy
             // does not have.
             profiles.retain(|name, _| name == wasm::PACKAGE);
             profiles.extend(profile);
