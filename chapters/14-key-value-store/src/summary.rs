@@ -30,6 +30,9 @@ use crate::record::damaged;
 /// a block on average.
 const BLOCK: usize = 64;
 
+/// A block that is borrowed from the table.
+type Block<'t> = AccessGuard<'t, &'static [u8]>;
+
 /// The metadata of a key after a put. Revisions are stored as differences, which are usually small.
 #[derive(serde::Serialize, serde::Deserialize)]
 struct Summary {
@@ -125,10 +128,10 @@ pub(crate) fn remove(table: &mut Table<Place, &'static [u8]>, place: Place) -> i
 }
 
 /// The only row that can contain the summary of the change at `place`: its key and its block.
-fn row<'t>(
-    table: &'t impl ReadableTable<Place, &'static [u8]>,
+fn row(
+    table: &impl ReadableTable<Place, &'static [u8]>,
     place: Place,
-) -> io::Result<Option<(Place, AccessGuard<'t, &'static [u8]>)>> {
+) -> io::Result<Option<(Place, Block<'_>)>> {
     let row = table.range(place..).map_err(failed)?.next();
     let row = row.transpose().map_err(failed)?;
     Ok(row.map(|(last, block)| (last.value(), block)))
