@@ -196,6 +196,7 @@ mod tests {
             ("150", "NaN", "not a non-negative number"),
             ("150,", "", "3 numbers"),
             ("6,", "0,", "is not increasing"),
+            ("6,150,1\n", "", "fewer than two rows"),
             ("1-2 A", "1", "not a period"),
         ] {
             assert!(
