@@ -168,7 +168,7 @@ impl fmt::Display for Event {
             } => {
                 let verb = if *granted { "gave" } else { "refused" };
                 let what = if *pre_vote { "pre-vote" } else { "vote" };
-                write!(f, "{verb} its {what} for term {term} to {candidate}")
+                write!(f, "{verb} node {candidate} its {what} for term {term}")
             }
             Event::CountedVotes { granted, refused } => {
                 write!(f, "has {granted} votes and {refused} refusals")
@@ -180,7 +180,10 @@ impl fmt::Display for Event {
                 )
             }
             Event::LearnedCommit { from, index } => {
-                write!(f, "learned from {from} that index {index} is committed")
+                write!(
+                    f,
+                    "learned from node {from} that index {index} is committed"
+                )
             }
             Event::LostQuorum => f.write_str("has not heard from a majority, steps down"),
             Event::StorageStalled { ticks } => {

@@ -36,7 +36,7 @@
 //!    12.30 n1 ↛ n4 RequestVote term 2, log ends at 4 of term 1 (lost)
 //!    12.40 n1 → n2 RequestVote term 2, log ends at 4 of term 1 (sent 12.30)
 //!    12.40 n1 → n3 RequestVote term 2, log ends at 4 of term 1 (sent 12.30) (n3 is down)
-//!    12.50 n2: gave its vote for term 2 to 1
+//!    12.50 n2: gave node 1 its vote for term 2
 //!    13.00 *: the network is cut between n1 and n2
 //!    14.00 !: two leaders in term 2
 //! ```

@@ -128,10 +128,7 @@ impl fmt::Display for Action {
                 )
             }
             Action::Compact { on, keep } => {
-                write!(
-                    f,
-                    "{on} takes a snapshot and keeps {keep} entries before it"
-                )
+                write!(f, "{on} takes a snapshot and keeps {keep} of its entries")
             }
             Action::Crash {
                 on,
