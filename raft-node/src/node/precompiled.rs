@@ -1,4 +1,4 @@
-//! Makes debug builds of programs that use this crate faster.
+//! Reduces the compile time of debug builds of programs that use this crate.
 //!
 //! Most of a node is generic, so the compiler generates its code in each crate that starts one. In
 //! unoptimised builds, it reuses the generic code that a dependency has already generated. So this

@@ -42,7 +42,7 @@ pub(super) const MAX_FRAME: usize = 1 << 30;
 const MAGIC: [u8; 4] = *b"FRAM";
 
 /// A marker near the end of the header. If a header spans two sectors, the marker ensures that the
-/// part in the second sector is not all zero, which would look like a torn write.
+/// part in the second sector is not all zero. An all-zero part would look like a torn write.
 const MAGIC_END: [u8; 4] = *b"HEAD";
 
 /// The size of an entry's length, kind and term, which precede its bytes.

@@ -137,8 +137,8 @@ impl Workshop {
             .entry("profile")
             .or_insert_with(|| Table::new().into());
         if let (Some(profiles), Ok(profile)) = (profiles.as_table_mut(), PROFILE.parse::<Table>()) {
-            // Keep only the playground's profile: the repository's `dev` profile names packages that the copy
-            // does not have.
+            // Keep only the playground's profile: the repository's `dev` profile names packages
+            // that the copy does not have.
             profiles.retain(|name, _| name == wasm::PACKAGE);
             profiles.extend(profile);
         }
