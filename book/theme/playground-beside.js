@@ -13,11 +13,11 @@ const CHANGED = "With the change";
 const ORIGINAL = "Original engine";
 
 /**
- * The speed while messages are on their way. In the runs of the labs, a message takes a tenth of a
- * tick, which is too short to follow.
+ * The playback speed while messages are in flight. In the labs' runs, a message takes a tenth of a
+ * tick, which is too fast to follow.
  */
 const SLOW = 1 / 4;
-/** A tick, in the unit of time. */
+/** The number of time units in a tick. */
 const TICK = 100;
 
 const STYLES = ["playground-live.css", "playground-beside.css"];
@@ -41,7 +41,7 @@ export async function open(place, { folder }) {
     page.element.scrollIntoView({ block: "start" });
 }
 
-/** Two engines that look like one to the player. */
+/** Wraps two engines so that the player can drive them as one. */
 class Pair {
     #now = 0;
 
@@ -50,7 +50,7 @@ class Pair {
         this.original = original;
     }
 
-    /** Returns the common state. Its `sides` are the states of the two engines. */
+    /** Returns the combined state. `sides` holds the state of each engine. */
     call(request) {
         const sides = [this.changed.call(request), this.original.call(request)];
         const refused = sides.find((side) => side.error);
@@ -71,13 +71,13 @@ class Pair {
     }
 
     /**
-     * Makes both show the same moment: the earlier of two events after a step, or the end of the
-     * changed engine's run. The original run can end earlier, when its cluster has recovered from
-     * all faults. Then it stays as it is.
+     * Brings both engines to the same time: the earlier of their two events after a step, or the
+     * end of the changed engine's run. The original run can end earlier, once its cluster has
+     * recovered from all faults. In that case it stays in its final state.
      */
     #align(sides, request) {
         const [changed, original] = sides;
-        // After a jump, an engine also repeats older sentences.
+        // After a seek, an engine also reports older events again.
         const since = request.step || request.advance ? this.#now : -1;
         const goBack = (engine, moment) => {
             const state = engine.call({ seek: moment });
@@ -86,7 +86,7 @@ class Pair {
         if (request.step && original.now < changed.now && original.now > this.#now) {
             sides[0] = goBack(this.changed, original.now);
         } else if (changed.violation) {
-            // A jump stops just before the events of its moment, but one of them is the violation.
+            // A seek stops just before the events at its target time, which include the violation.
             sides[1] = goBack(this.original, changed.now + 1);
         } else if (original.now > changed.now) {
             sides[1] = goBack(this.original, changed.now);
@@ -94,7 +94,7 @@ class Pair {
     }
 }
 
-/** One of the two clusters. It only shows what happens, so there is nothing to click. */
+/** One of the two clusters. It is not interactive. */
 class Side {
     constructor(name, notice) {
         const [arrows, nodes] = [svg("g"), svg("g")];
@@ -135,7 +135,7 @@ class Side {
 
 class Page {
     constructor(engines, last, close) {
-        // Removes the listeners outside the playground, which would keep it in memory.
+        // Aborting removes the global listeners, which would keep the playground in memory.
         const closing = new AbortController();
         const player = new Player(engines, this, closing.signal);
         this.player = player;
@@ -169,14 +169,14 @@ class Page {
         this.element.addEventListener("keydown", (event) => this.#press(event));
     }
 
-    /** Shows the run from the moment at which the lab's story begins. */
+    /** Opens the run and seeks to `first`, where the lab's story begins. */
     begin(link, first) {
         if (this.player.begin({ open: link }) && first > 0) {
             this.player.seek(first);
         }
     }
 
-    // What the player calls.
+    // Callbacks for the player.
 
     show({ sides, now, violation, messages }, how) {
         const { isPlaying } = this.player;
@@ -226,7 +226,7 @@ class Page {
         if (player.isPlaying) {
             player.pause();
         } else {
-            // Without motion, the speed is that of the steps.
+            // With reduced motion, `play` derives the step interval from the speed, so reset it.
             player.speed = 1;
             player.play();
         }
@@ -242,7 +242,7 @@ class Page {
             ArrowLeft: () => this.player.back(),
         }[event.key];
         if (action) {
-            // mdBook turns the page at the arrow keys.
+            // mdBook would otherwise change pages on the arrow keys.
             event.stopPropagation();
             event.preventDefault();
             action();

@@ -1,9 +1,9 @@
-// What a reader can do with a node or a message: the entries of their menus.
+// The menu items for nodes and messages.
 
-/** How much a slow node's messages and a delayed message are late, in hundredths of a tick. */
+/** The extra latency of a slow node or a delayed message, in hundredths of a tick. */
 const LATE = 300;
 
-/** Pairs of a text and an action of the engine. */
+/** Returns the node's menu items as `[label, engine action]` pairs. */
 export function forNode(node) {
     const { id } = node;
     if (node.member === false) {

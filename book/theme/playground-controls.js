@@ -15,7 +15,7 @@ function select(label, options, chosen, onChange) {
 }
 
 export class Controls {
-    /** `on` has a function for each button. A playground in a chapter has fewer buttons. */
+    /** `on` has a handler for each control. A playground in a chapter has fewer controls. */
     constructor(on, isSmall) {
         this.play = button("Play", on.play, { class: "play" });
         this.add = button("Add node", on.add);
@@ -72,7 +72,7 @@ export class Controls {
         write(this.clock, `Tick ${(moment / 100).toFixed(1)}`);
     }
 
-    /** Says for a moment that the link is copied. */
+    /** Briefly shows `text` on the "Copy link" button. */
     copied(text) {
         write(this.copy, text);
         setTimeout(() => write(this.copy, "Copy link"), 2000);
@@ -82,7 +82,7 @@ export class Controls {
 const KEYS = [["P", "play, pause"], ["→", "step"], ["←", "back"], ["1–7", "node"], ["M", "message"],
     ["W", "write"], ["R", "read"], ["U", "undo"]];
 
-/** The visible list of the keys. */
+/** Builds the list of keyboard shortcuts. */
 export function keys() {
     const items = KEYS.flatMap(([key, meaning]) => [html("kbd", {}, key), ` ${meaning} `]);
     const line = html("p", { class: "keys" }, ...items);

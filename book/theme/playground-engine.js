@@ -1,5 +1,5 @@
-// The engine: a WebAssembly module with one function, which takes a request and returns an answer.
-// Both are JSON. `tools/playground` documents them.
+// The engine: a WebAssembly module with one function, which takes a JSON request and returns a JSON
+// response. `tools/playground` documents both.
 
 const compiled = new Map();
 
@@ -14,7 +14,7 @@ function compile(address) {
                 return response.arrayBuffer();
             })
             .then((bytes) => WebAssembly.compile(bytes));
-        // The next attempt may succeed.
+        // Don't cache a failure: the next attempt may succeed.
         module.catch(() => compiled.delete(address));
         compiled.set(address, module);
     }
@@ -24,19 +24,19 @@ function compile(address) {
 export class Engine {
     #module;
     #exports;
-    /** The run and the moment of the last answer. */
+    /** The link from the last response, which encodes the run and the current time. */
     #link = null;
 
     static async load(address) {
         const engine = new Engine();
         engine.#module = await compile(String(address));
-        // Older browsers allow the synchronous way only for small modules.
+        // Older browsers allow synchronous instantiation only for small modules.
         const instance = await WebAssembly.instantiate(engine.#module, {});
         engine.#exports = instance.exports;
         return engine;
     }
 
-    /** Returns the state after the request, or `{ error }` with a sentence. */
+    /** Returns the state after the request, or `{ error }` with a message for the reader. */
     call(request) {
         try {
             const answer = this.#call(request);
@@ -49,7 +49,7 @@ export class Engine {
         }
     }
 
-    /** After a panic, an instance answers no more. A new one continues where the old one was. */
+    /** An instance is unusable after a panic, so create a new one and restore the last state. */
     #restart() {
         try {
             this.#exports = new WebAssembly.Instance(this.#module, {}).exports;

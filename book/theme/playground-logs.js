@@ -1,8 +1,8 @@
-// The logs, one row for each node, with equal indexes below each other.
+// The table of logs, with one row per node and one column per index.
 
 import { html, write } from "./playground-svg.js";
 
-/** The width of a box and of the nodes' names, in pixels. */
+/** The widths of an entry's box and of the column of node names, in pixels. */
 const BOX = 44;
 const NAMES = 40;
 
@@ -79,7 +79,7 @@ export class Logs {
         }
     }
 
-    /** The last indexes that fit. */
+    /** Returns the most recent log indexes that fit in the table. */
     #window(nodes) {
         const indexes = nodes.flatMap(({ log }) => [log[0]?.index, log.at(-1)?.index])
             .filter((index) => index !== undefined);
@@ -92,7 +92,7 @@ export class Logs {
         return Array.from({ length: last - first + 1 }, (_, index) => first + index);
     }
 
-    /** Creates a row only if its log has changed. */
+    /** Returns the node's row, rebuilding it only if the log has changed. */
     #row(node, columns) {
         const unstored = node.log.filter((entry) => !entry.durable).length;
         const last = node.log.at(-1);

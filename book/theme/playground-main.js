@@ -1,4 +1,4 @@
-// A playground: the picture of a cluster, its controls, and the text about what happens.
+// A playground: the picture of a cluster, its controls, and the event list.
 
 import * as choices from "./playground-choices.js";
 import { Controls, keys } from "./playground-controls.js";
@@ -17,7 +17,7 @@ const SEEDS = 10_000;
 
 const newSeed = () => 1 + Math.floor(Math.random() * SEEDS);
 
-/** Loads a stylesheet, unless the page has it already. */
+/** Loads a stylesheet unless it is already loaded. */
 export function addStyle(name, folder) {
     const href = new URL(name, folder).href;
     if ([...document.styleSheets].some((sheet) => sheet.href === href)) {
@@ -32,8 +32,8 @@ export function addStyle(name, folder) {
 }
 
 /**
- * Replaces the content of `place` by a playground. `link` is the run of a chapter, `shared` the one
- * in the address.
+ * Replaces the content of `place` with a playground. `link` is a run embedded in a chapter, and
+ * `shared` is a run from the URL.
  */
 export async function open(place, { folder, link, shared }) {
     const [engine] = await Promise.all([
@@ -54,7 +54,7 @@ export async function open(place, { folder, link, shared }) {
 }
 
 class Page {
-    /** Removes the listeners outside the playground, which would keep it in memory. */
+    /** Aborting removes the global listeners, which would keep the playground in memory. */
     #closing = new AbortController();
 
     constructor(engine, { isSmall, close }) {
@@ -107,7 +107,7 @@ class Page {
         }
     }
 
-    /** Shows the run of a link, or a new cluster. */
+    /** Opens the run that `link` encodes, or a new cluster if the link is missing or invalid. */
     begin(link) {
         if (link === undefined) {
             this.#renew();
@@ -123,7 +123,7 @@ class Page {
         this.#tell(`This link does not work. ${reason} Here is a new cluster instead.`);
     }
 
-    // What the player calls.
+    // Callbacks for the player.
 
     show(state, { isNew, isAct }) {
         const { isPlaying } = this.player;
@@ -201,7 +201,7 @@ class Page {
         };
     }
 
-    /** The address of this run on the playground's page. */
+    /** Returns the URL that opens this run on the playground page. */
     #address() {
         const page = this.isSmall ? `${path_to_root}playground.html` : location.href;
         const address = new URL(page, document.baseURI);
@@ -215,18 +215,18 @@ class Page {
             await navigator.clipboard.writeText(this.#address());
             this.controls.copied("Copied");
         } catch {
-            // Browsers allow this only to pages from secure addresses.
+            // The clipboard API is available only in secure contexts.
             this.#tell(`Copy this address: ${this.#address()}`);
         }
     }
 
-    /** So that the run is still there after the page is loaded again. */
+    /** Saves the run in the URL, so that it survives a reload. */
     #keepAddress() {
         if (!this.isSmall) {
             try {
                 history.replaceState(history.state, "", `#${this.player.state.link}`);
             } catch (error) {
-                // Safari refuses too many changes in a short time. The next pause makes up for it.
+                // Safari rate-limits `replaceState`. The next pause updates the URL again.
                 console.warn(error);
             }
         }
@@ -243,7 +243,7 @@ class Page {
     }
 
     #openMenu(anchor, title, list) {
-        // Closing another menu lets time go on.
+        // Close any open menu first, because closing it releases the hold on the player.
         this.menu.close({ returnsFocus: false });
         this.player.hold(true);
         const items = list.map(([text, action]) => [text, () => this.player.act(action)]);
@@ -273,7 +273,7 @@ class Page {
         }[event.key.length === 1 ? event.key.toLowerCase() : event.key];
         const node = player.state.nodes.find(({ id }) => String(id) === event.key);
         if (action || node) {
-            // mdBook turns the page at the arrow keys.
+            // mdBook would otherwise change pages on the arrow keys.
             event.stopPropagation();
             event.preventDefault();
             (action ?? (() => this.#openNode(node.id)))();

@@ -1,4 +1,4 @@
-// A small menu beside a node or a message. The arrow keys move in it, and Escape closes it.
+// A pop-up menu for a node or a message. The arrow keys select an item, and Escape closes it.
 
 import { button, html } from "./playground-svg.js";
 
@@ -7,8 +7,8 @@ export class Menu {
     #closed = null;
 
     /**
-     * `stage` is the element that the menu lies over. `closing` is the signal that the menu is no
-     * longer needed.
+     * `stage` is the element that the menu overlays. `closing` is an `AbortSignal` that fires when
+     * the menu is no longer needed.
      */
     constructor(stage, closing) {
         this.stage = stage;
@@ -22,7 +22,7 @@ export class Menu {
         stage.append(this.element);
     }
 
-    /** `choices` are pairs of a text and a function. `closed` is called in any case. */
+    /** `choices` are `[label, callback]` pairs. `closed` is called however the menu is closed. */
     open(anchor, title, choices, closed) {
         this.close({ returnsFocus: false });
         this.#anchor = anchor;
@@ -54,7 +54,7 @@ export class Menu {
         closed();
     }
 
-    /** Beside the anchor, but inside the stage. */
+    /** Positions the menu next to the anchor, keeping it inside the stage. */
     #place() {
         const stage = this.stage.getBoundingClientRect();
         const anchor = this.#anchor.getBoundingClientRect();

@@ -1,14 +1,15 @@
-// The messages on their way. A request is a card, a response a circle, and a heartbeat a heart.
+// Messages in flight. A request is drawn as a card, a response as a circle, and a heartbeat as a
+// heart.
 //
-// They are buttons above the picture, and not a part of it: a browser can move a button without
-// painting anything again. Only the arrow from the sender to the recipient is in the picture.
+// They are HTML buttons layered over the SVG, because a browser can move a button without
+// repainting. Only the arrow from the sender to the recipient is part of the SVG.
 
 import { REACH, WIDTH } from "./playground-ring.js";
 import { button, html, set, svg } from "./playground-svg.js";
 
-/** The two directions between two nodes are beside each other. */
+/** The sideways offset that separates messages travelling in opposite directions. */
 const LANE = 9;
-/** A lost message gets as far as this. */
+/** The fraction of its path that a lost message travels. */
 const LOST = 0.5;
 /** Longer commands do not fit on a card. */
 const LONG = 9;
@@ -29,7 +30,7 @@ const LABELS = {
 const isHeartbeat = ({ kind }) => kind.startsWith("Heartbeat");
 const isResponse = ({ kind }) => kind.endsWith("Response");
 
-/** The first of the entries in an AppendEntries: `[3 of term 2 x=1]`. */
+/** Parses the first entry of an AppendEntries, such as `[3 of term 2 x=1]`. */
 function entryOf({ kind, text }) {
     const [, index, term, command] = /\[(\d+) of term (\d+) ([^\],]+)/.exec(text) ?? [];
     return kind === "AppendEntries" && index ? { index, term, command } : null;
@@ -41,7 +42,7 @@ function label(message) {
         return entry.command.length > LONG ? `entry ${entry.index}` : entry.command;
     }
     if (message.kind === "AppendEntries") {
-        // Without entries, it announces up to which entry the log is committed.
+        // An empty AppendEntries announces the commit index.
         return `${/commit (\d+)/.exec(message.text)?.[1] ?? ""} ✓`;
     }
     return LABELS[message.kind] ?? message.kind;
@@ -72,7 +73,7 @@ export function describe({ kind, from, to, text, lost }) {
 }
 
 class Picture {
-    /** Since when it flies at its present speed, and how much of the way was behind it then. */
+    /** When the message last changed speed, and the fraction of its path covered by then. */
     #since;
     #part = 0;
 
@@ -96,18 +97,18 @@ class Picture {
 
     show(message, isStill, moment) {
         if (message.arrives !== this.message.arrives || message.lost !== this.message.lost) {
-            // A reader has delayed or dropped it. It goes on from where it is.
+            // The reader delayed or dropped the message. Continue from its current position.
             [this.#part, this.#since] = [this.#reach(moment), moment];
         }
         this.message = message;
         set(this.element, "class", classes(message));
         set(this.arrow, "class", message.lost ? "way lost" : "way");
         set(this.element, "aria-label", describe(message));
-        // Nobody can reach a flying message with the Tab key.
+        // A moving message is too short-lived to be a useful tab stop.
         set(this.element, "tabindex", isStill ? 0 : -1);
     }
 
-    /** The part of the way that is behind it, from 0 to 1. */
+    /** Returns the fraction of the path covered at `moment`, from 0 to 1. */
     #reach(moment) {
         const { arrives, lost } = this.message;
         const passed = (moment - this.#since) / Math.max(arrives - this.#since, 1);
@@ -117,7 +118,7 @@ class Picture {
 
     draw(moment, scale, isStill) {
         const part = this.#reach(moment);
-        // Letters between two pixels are blurred. That shows only while nothing moves.
+        // Text at a subpixel position is blurry, which is noticeable only when it is still.
         const round = (length) => (length * scale).toFixed(isStill ? 0 : 1);
         const x = round(this.start.x + this.way.x * part);
         const y = round(this.start.y + this.way.y * part);
@@ -135,7 +136,10 @@ export class Messages {
     #scale = 1;
     #moment = 0;
 
-    /** `arrows` is a part of the picture, `stage` lies over it. `choose` is called with a message. */
+    /**
+     * `arrows` is a layer of the SVG, and `stage` overlays it. `choose` is called with the message
+     * that the reader selects.
+     */
     constructor(stage, arrows, ring, choose) {
         this.stage = stage;
         this.arrows = arrows;
@@ -171,7 +175,7 @@ export class Messages {
         return this.#pictures.get(id)?.element;
     }
 
-    /** Forgets all messages, because another run can use their numbers again. */
+    /** Removes all messages, because another run may reuse their IDs. */
     clear() {
         this.show({ messages: [] });
     }

@@ -1,35 +1,35 @@
-// Time in the playground: playing, steps, and going back.
+// Playback: playing, stepping, and going back.
 //
-// The unit of time is a hundredth of a tick. The engine is asked when a message arrives, and at least
-// every few hundredths of a tick. In between, only the picture moves.
+// The unit of time is a hundredth of a tick. The player polls the engine whenever a message
+// arrives, and at least every few hundredths of a tick. In between, it only animates the picture.
 
 /**
- * Hundredths of a tick for each millisecond, at normal speed: while something is on its way, and
- * while everybody waits for a timer.
+ * The normal pace in hundredths of a tick per millisecond: `BUSY` while a message or a disk write
+ * is in flight, and `WAITING` while all nodes are waiting for a timer.
  */
 const BUSY = 1 / 12;
 const WAITING = 1 / 5;
-/** The pace changes gradually, within about this many milliseconds. */
+/** The pace changes gradually, over roughly this many milliseconds. */
 const CHANGE = 200;
-/** After a pause of the browser, time does not jump by more than this many milliseconds. */
+/** Caps a frame's duration in milliseconds, so that time doesn't jump after the browser stalls. */
 const LONGEST_FRAME = 100;
-/** Milliseconds between two steps while it plays without motion. */
+/** Milliseconds between steps when playing with reduced motion. */
 const BEAT = 1400;
-/** The longest animation of a step, in milliseconds. */
+/** The maximum duration of a step's animation, in milliseconds. */
 const LONGEST_GLIDE = 700;
-/** The engine does not say when its next event is, so it is asked at least this often. */
+/** The maximum polling interval. The engine does not report when its next event is due. */
 const BLIND = 5;
-/** The number of moments to which one can go back step by step. */
+/** The maximum number of moments that the reader can step back through. */
 const MOST_MARKS = 10_000;
 
 const calm = window.matchMedia("(prefers-reduced-motion: reduce)");
 
-/** Whether a message or an entry is on its way, so that a reader has something to follow. */
+/** Whether a message or a disk write is in flight, giving the reader something to follow. */
 function isBusy({ messages, nodes }) {
     return messages.length > 0 || nodes.some(({ log }) => log.at(-1)?.durable === false);
 }
 
-/** The next moment at which to ask the engine. */
+/** Returns the next time at which to poll the engine. */
 function nextQuestion({ now, messages }) {
     return Math.min(now + BLIND, ...messages.map((message) => message.arrives));
 }
@@ -48,12 +48,12 @@ export class Player {
     #beat = null;
     #glide = null;
     #stopAt = null;
-    /** Moments of events, in ascending order. */
+    /** Event times, in ascending order. */
     #marks = [];
 
     /**
-     * `view` has the methods `show`, `draw`, `played` and `refuse`. `closing` is the signal that the
-     * player is no longer needed.
+     * `view` has the methods `show`, `draw`, `played` and `refuse`. `closing` is an `AbortSignal`
+     * that fires when the player is no longer needed.
      */
     constructor(engine, view, closing) {
         this.#engine = engine;
@@ -172,7 +172,7 @@ export class Player {
         return this.#ask({ act: action }, { isAct: true });
     }
 
-    /** Draws frames as long as something moves. */
+    /** Starts the animation loop, which runs as long as something is moving. */
     #run() {
         if (this.#frame === null) {
             this.#lastFrame = null;
@@ -208,7 +208,7 @@ export class Player {
         if (this.#moment >= nextQuestion(this.state)) {
             const wanted = Math.floor(this.#moment);
             this.#synchronize();
-            // A run has a limit. The running text says so.
+            // The engine stops advancing at the run's limit. The event list tells the reader.
             isStuck = this.state.now < wanted;
         }
         if (reachesTheEnd || isStuck || this.isOver) {
@@ -248,7 +248,7 @@ export class Player {
         }
     }
 
-    /** Lets the engine reach the shown moment. */
+    /** Advances the engine to the displayed time. */
     #synchronize() {
         this.#land();
         const by = Math.floor(this.#moment) - this.state.now;
@@ -267,7 +267,7 @@ export class Player {
             this.#view.refuse(answer.error);
             return false;
         }
-        // Time goes on from the shown moment, which may be a fraction ahead of the engine's.
+        // Continue from the displayed time, which may be a fraction ahead of the engine's.
         const fraction = this.#playing && !how.isNew ? this.#moment - Math.floor(this.#moment) : 0;
         this.state = answer;
         this.#moment = answer.now + fraction;
@@ -277,9 +277,9 @@ export class Player {
         return true;
     }
 
-    /** Remembers the moments to which one can go back. */
+    /** Records the moments that the reader can step back to. */
     #mark({ now, told }, isStep) {
-        // What was after this moment may not happen again.
+        // Drop later marks, because the run may take a different course from here.
         while (this.#marks.at(-1) > now) {
             this.#marks.pop();
         }

@@ -3,31 +3,31 @@
 import { set, svg, write } from "./playground-svg.js";
 
 export const WIDTH = 400;
-/** The radius of a node with its timer. */
+/** The radius of a node, including its timer. */
 export const REACH = 43;
 
 const RING = 140;
-/** The space above the first node, and below the last one, where its troubles are. */
+/** The margins above and below the nodes. The bottom one has room for a status label. */
 const ABOVE = REACH + 5;
 const BELOW = REACH + 16;
 const CLOCK = 20;
 const BODY = 33;
 const TIMER = 39;
-/** Hundredths of a tick. */
+/** The number of time units in a tick. */
 const TICK = 100;
-/** A role with more letters needs smaller ones to fit: "pre-candidate". */
+/** Longer role names, such as "pre-candidate", need a smaller font to fit. */
 const LONG = 9;
-/** The timers are drawn only at every third frame, because the browser has to paint them. */
+/** Timers are drawn only on every third frame, because they force a repaint. */
 const REST = 3;
 
 /** The centre of each node, clockwise from the top, and the height of the picture. */
 function arrange(count) {
-    // Two nodes are beside each other.
+    // Place two nodes side by side.
     const first = count === 2 ? -Math.PI : -Math.PI / 2;
     const radius = count === 1 ? 0 : RING;
     const angles = Array.from({ length: count }, (_, index) => first + (2 * Math.PI * index) / count);
     const heights = angles.map((angle) => radius * Math.sin(angle));
-    // Two nodes leave no room for the clock between them and the corner.
+    // With two nodes, the left one would overlap the clock in the corner, so add a margin.
     const top = Math.min(...heights) - ABOVE - (count === 2 ? CLOCK : 0);
     return {
         centres: angles.map((angle, index) => (
@@ -37,7 +37,7 @@ function arrange(count) {
     };
 }
 
-/** What keeps a node from doing its part. */
+/** Returns a status label for each condition that limits the node's participation. */
 function troubles(node) {
     return [
         node.member === false && "not a member",
@@ -71,11 +71,11 @@ class Picture {
             svg("circle", { class: "time", r: TIMER }),
             this.arc,
             svg("circle", { class: "body", r: BODY }),
-            // The spaces are not drawn, but they separate the words of the button's name.
+            // The spaces are not drawn, but they separate the words in the accessible name.
             ...this.texts.flatMap((text) => [text, " "]),
         );
         this.element.addEventListener("click", choose);
-        // Browsers do this only for HTML buttons.
+        // Only native buttons are activated by Enter and Space automatically.
         this.element.addEventListener("keydown", (event) => {
             if (event.key === "Enter" || event.key === " ") {
                 event.preventDefault();
@@ -107,7 +107,7 @@ class Picture {
         set(this.arc, "visibility", this.runs ? "visible" : "hidden");
     }
 
-    /** The timer is counted in ticks. Between them, the arc shrinks evenly. */
+    /** The timer counts whole ticks. Interpolate between them so that the arc shrinks smoothly. */
     draw(moment) {
         if (!this.runs) {
             return;
@@ -124,7 +124,7 @@ export class Ring {
     #pictures = new Map();
     #frame = 0;
 
-    /** Draws into `layer`, a part of `picture`. `choose` is called with the number of a node. */
+    /** Draws into `layer`, a group in `picture`. `choose` is called with the selected node's ID. */
     constructor(picture, layer, choose) {
         this.picture = picture;
         this.layer = layer;

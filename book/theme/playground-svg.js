@@ -24,7 +24,7 @@ export function button(text, onClick, attributes = {}) {
     return element;
 }
 
-/** Sets an attribute only if it changes, because every change costs the browser some work. */
+/** Sets an attribute only if its value differs, to save the browser needless work. */
 export function set(element, name, value) {
     if (element.getAttribute(name) !== String(value)) {
         element.setAttribute(name, value);
@@ -34,8 +34,9 @@ export function set(element, name, value) {
 export const hasFocus = (element) => element.contains(document.activeElement);
 
 /**
- * Call this with what `hasFocus` returned before a change that may have disabled, hidden or removed
- * the focused button. Without a focus in `element`, mdBook turns the page at the next arrow key.
+ * Restores focus to `element` after an update that may have disabled, hidden or removed the focused
+ * button. `hadFocus` is the result of `hasFocus` before the update. If focus left `element`, the
+ * next arrow key would make mdBook change pages.
  */
 export function keepFocus(element, hadFocus) {
     const now = document.activeElement;

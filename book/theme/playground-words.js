@@ -1,13 +1,13 @@
-// The running text: what has happened, the latest first.
+// The event list, newest first.
 //
-// A screen reader reads a part of it: everything while a reader goes step by step, but only changes
-// of the leader while it plays.
+// Screen readers announce only some events: those of each step while the reader is stepping, but
+// only leader changes during playback.
 
 import { html, write } from "./playground-svg.js";
 
-/** The number of sentences that stay on the page. */
+/** The maximum number of events in the list. */
 const MOST = 30;
-/** The most sentences that are read aloud at once. */
+/** The maximum number of events announced at once. */
 const MOST_ALOUD = 3;
 
 export class Words {

@@ -1,11 +1,11 @@
-// Makes the buttons that start a playground. Everything else is loaded when a reader presses one.
+// Adds the buttons that start a playground. Everything else is loaded on demand.
 //
-// `cargo book` writes a `div.live` for each directive {{#playground}}. It contains what readers see
-// without scripts: a sentence, or the diagram of a run.
+// `cargo book` writes a `div.live` for each {{#playground}} directive. It contains the fallback for
+// readers without JavaScript: a sentence, or the diagram of a run.
 (() => {
     "use strict";
 
-    /// What an address ends with if it contains a run.
+    /// Matches a URL fragment that encodes a run.
     const LINK = /^#(p\d+\..*)$/;
 
     function setUp(place) {
@@ -36,7 +36,7 @@
                 await open(place, { folder, link, shared });
             } catch (error) {
                 console.warn(error);
-                // Browsers may remember until then that a script did not load.
+                // Browsers may cache a failed import until the page is reloaded.
                 problem.textContent = "The playground could not be loaded. "
                     + "Check your connection, then load this page again.";
             }

@@ -1,10 +1,10 @@
-// What mdBook's own scripts leave to the mouse alone, for readers with a keyboard, and a menu bar
-// that is never in their way.
+// Makes mdBook's mouse-only controls keyboard accessible, and keeps the menu bar from covering the
+// content.
 (() => {
     "use strict";
 
-    // The label that opens the table of contents is nothing that a key could press, so a
-    // button takes its place and presses it. Without scripts the label is all there is.
+    // The label that opens the table of contents can't be activated from the keyboard, so replace
+    // it with a button that forwards clicks to it. Without JavaScript, the label stays.
     const label = document.getElementById("mdbook-sidebar-toggle");
     const button = document.createElement("button");
     button.id = "sidebar-button";
@@ -23,7 +23,7 @@
     label.style.display = "none";
     label.before(button);
 
-    // So is the arrow that opens a chapter's pages in the table of contents.
+    // The arrows that expand chapters in the table of contents also need keyboard support.
     for (const arrow of document.querySelectorAll("#mdbook-sidebar .chapter-fold-toggle")) {
         const entry = arrow.closest("li");
         const tell = () => {
@@ -42,8 +42,8 @@
         });
     }
 
-    // The table of contents has scrolled to this page's entry, and Chromium's Tab key would
-    // begin there. It begins where the page does, or at the place that the address names.
+    // The table of contents has scrolled to this page's entry, so Chromium would start tabbing from
+    // there. Reset the starting point to the top of the page, unless the URL has a fragment.
     if (location.hash === "" && document.activeElement === document.body) {
         document.body.tabIndex = -1;
         document.body.focus({ preventScroll: true });
@@ -51,10 +51,10 @@
         document.body.removeAttribute("tabindex");
     }
 
-    // When the page scrolls up, mdBook puts its menu bar above the window at the first event, and
-    // lets it stay at the top from the second. A link goes up in one event, and so does a diagram
-    // for readers who want no motion: the bar would lie in the middle of the window, over whatever
-    // is there. So the event comes twice.
+    // When the page scrolls up, mdBook moves its menu bar above the viewport on the first scroll
+    // event and makes it sticky on the second. Following a link fires only one event, as does
+    // stepping through a diagram with reduced motion. That would leave the bar in the middle of the
+    // viewport, covering the content, so dispatch a second event.
     const menu = document.getElementById("mdbook-menu-bar");
     const isBelowTheTop = () => !menu.classList.contains("sticky")
         && Number.parseFloat(menu.style.top) > document.scrollingElement.scrollTop;
@@ -64,8 +64,8 @@
         }
     }, { passive: true });
 
-    // What is wider than the page scrolls inside its own box, and the arrow keys scroll the
-    // box that has the focus. One that fits needs no stop on the way of the Tab key.
+    // Content wider than the page scrolls in its own box, which needs focus for the arrow keys to
+    // scroll it. Make a box a tab stop only if it overflows.
     const boxes = Array.from(
         document.querySelectorAll("main pre > code, main .table-wrapper, main figure"),
     );
@@ -83,7 +83,7 @@
         }
     };
     const watcher = new ResizeObserver((changes) => mark(changes.map(({ target }) => target)));
-    // A font that arrives late widens what is inside a box, and not the box.
+    // A font that loads late can widen a box's content without resizing the box.
     document.fonts.addEventListener("loadingdone", () => mark(boxes));
     for (const box of boxes) {
         watcher.observe(box);

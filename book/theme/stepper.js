@@ -1,17 +1,17 @@
 // Lets a reader step through a sequence diagram.
 //
-// The page holds the whole picture; the controls are made here, so that there are none
-// without scripts. In the picture each step is a `g.event` with its number, the lower edge
-// of its row and a title. A curtain hides what has not happened yet: a message under way is
-// drawn as far as it got.
+// The page contains the complete diagram. The controls are created here, so that they don't appear
+// without JavaScript. Each step is a `g.event` with its number, the bottom edge of its row and a
+// title. An overlay (the curtain) hides later steps, so a message in flight is visible only as far
+// as it has travelled.
 (() => {
     "use strict";
 
-    /// Milliseconds for each step while it plays.
+    /// Milliseconds per step during playback.
     const PACE = 1400;
-    /// What mdBook's menu bar may cover at the top.
+    /// The height that mdBook's menu bar may cover at the top of the viewport, in pixels.
     const MENU = 60;
-    /// The lanes go on for so long below the last step.
+    /// How far the lanes extend below the last step.
     const TAIL = 4;
 
     const calm = window.matchMedia("(prefers-reduced-motion: reduce)");
@@ -34,7 +34,8 @@
         const buttons = make("div", { className: "stepper-buttons" });
         buttons.append(back, forward, player, all, slider);
         const says = make("p", { className: "stepper-says", ariaLive: "polite" });
-        // The bar is at the window's bottom: a long line above the buttons does not move them.
+        // The bar sticks to the bottom of the viewport, so a long description above the buttons
+        // does not move them.
         const bar = make("div", { className: "stepper-bar" }, says, buttons);
 
         const events = Array.from(svg.querySelectorAll("g.event"));
@@ -48,7 +49,7 @@
         curtain.setAttribute("width", svg.viewBox.baseVal.width);
         svg.append(curtain);
 
-        // No step means that everything is shown.
+        // When `step` is null, the whole diagram is shown.
         let step = null;
         let timer = null;
 
@@ -80,8 +81,8 @@
             tell(step);
         }
 
-        /// Where the bar is not at the window's bottom, a longer line pushes the buttons away from
-        /// under the finger. The page moves instead.
+        /// Unless the bar is stuck to the bottom of the viewport, a longer description pushes the
+        /// buttons out from under the pointer. Scroll the page to compensate.
         function showInPlace() {
             const before = buttons.getBoundingClientRect().top;
             show();
@@ -96,8 +97,8 @@
             const floor = Math.min(window.innerHeight, bar.getBoundingClientRect().top);
             let by = 0;
             if (row.bottom > floor - 8) {
-                // Some more than it takes, so that the page does not move at every step; but not
-                // past the diagram's end, where the buttons would leave the finger on them.
+                // Scroll further than necessary, so that the page doesn't move on every step. Stop
+                // at the end of the diagram, or the buttons would move away from the pointer.
                 const rest = sheet.getBoundingClientRect().bottom - floor;
                 by = Math.min(row.bottom - floor + (floor - MENU) / 3, rest);
             } else if (row.top < MENU) {
@@ -122,7 +123,7 @@
         }
 
         function play() {
-            // Nobody can listen to a line for each beat.
+            // Playback is too fast for a screen reader to announce every step.
             says.ariaLive = "off";
             player.textContent = "Pause";
             go(step === null || step === last ? 1 : step + 1);
@@ -157,7 +158,7 @@
             go(Number(slider.value));
         });
 
-        // mdBook turns the page at the arrow keys; here they mean a step.
+        // mdBook changes pages on the arrow keys. In a figure, they step instead.
         figure.addEventListener("keydown", (event) => {
             if (event.altKey || event.ctrlKey || event.metaKey || event.shiftKey) {
                 return;
@@ -172,7 +173,7 @@
                 return;
             }
             event.stopPropagation();
-            // The slider moves by itself.
+            // The slider handles these keys natively.
             if (event.target !== slider) {
                 event.preventDefault();
                 pause();
@@ -188,7 +189,8 @@
                 tell(number || step);
             }
         });
-        // A long line may reach over the pointer. It stays then, and can be read and copied.
+        // A long description may grow until it is under the pointer. Keep showing it in that case,
+        // so that it can be read and copied.
         const leave = (event) => {
             if (!says.contains(event.relatedTarget)) {
                 mark("pointed", null);
