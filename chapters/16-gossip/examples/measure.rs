@@ -1,4 +1,4 @@
-//! Simulates up to a thousand nodes, and prints a data file of the chapter's page.
+//! Simulates up to a thousand nodes, and prints one of the chapter's data files.
 
 // All counts are far below 2^52.
 #![allow(clippy::cast_precision_loss)]
@@ -53,7 +53,7 @@ fn main() -> io::Result<()> {
     }
 }
 
-/// A cluster that has run long enough to reach its usual load.
+/// A cluster that has run long enough to reach its steady-state load.
 fn warmed_up(size: u64, loss: f64, seed: u64) -> Simulation {
     let mut simulation = Simulation::new(size, seed);
     simulation.loss = loss;
@@ -67,7 +67,7 @@ struct Rates {
     messages: f64,
     bytes: f64,
     suspicions: f64,
-    /// The nodes that somebody has declared gone.
+    /// The nodes that at least one node has declared gone.
     gone: BTreeSet<u64>,
 }
 
@@ -86,8 +86,8 @@ fn rates(simulation: &mut Simulation, periods: u32) -> Rates {
     rates
 }
 
-/// Runs until each node counts exactly the running nodes. Returns the times until the first
-/// suspicion, and until the last node declares another one gone.
+/// Runs until every node's member count equals the number of running nodes. Returns the time to the
+/// first suspicion, and the time until the last node declares a peer gone.
 fn converge(simulation: &mut Simulation) -> (Duration, Duration) {
     let (start, running) = (simulation.now(), simulation.nodes().len());
     let (mut first, mut last) = (Duration::MAX, Duration::ZERO);

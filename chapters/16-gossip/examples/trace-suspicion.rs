@@ -71,7 +71,7 @@ fn describe(mut message: &[u8]) -> postcard::Result<String> {
     if header.src_incarnation > 0 {
         words.push(format!("from incarnation {}", header.src_incarnation));
     }
-    // Two bytes count the rumours.
+    // Skip the two-byte rumour count.
     let mut rumours = message.get(2..).unwrap_or_default();
     while !rumours.is_empty() {
         let about: Member<Identity> = PostcardCodec.decode_member(&mut rumours)?;

@@ -39,8 +39,8 @@ struct CatchUp {
 
 impl CatchUp {
     /// Exchanges messages between the leader and the follower that is catching up. The leader's
-    /// storage and the other follower do nothing. Returns `false` if there was no work for the
-    /// follower.
+    /// storage and the other follower do nothing. Returns `false` if the follower had nothing to
+    /// do.
     fn turn(&mut self) -> bool {
         let [leader, follower, _] = &mut self.cluster.nodes[..] else {
             return false;

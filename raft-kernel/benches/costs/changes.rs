@@ -6,7 +6,7 @@ use crate::cluster::{Cluster, Shape, Tally};
 use crate::options::{Options, Scale};
 use crate::table::{Case, Table};
 
-/// The id of the learner that is added and removed. There is no node with this id.
+/// The id of the learner that is added and removed. No node runs with this id.
 const LEARNER: u64 = 9;
 
 struct Changes {

@@ -6,7 +6,7 @@ use crate::cluster::{Cluster, Node, Past, Shape, Tally};
 use crate::options::Options;
 use crate::table::{Case, Table};
 
-/// An operation of a running cluster.
+/// An operation on a running cluster.
 type Operation = fn(&mut Cluster);
 
 /// A cluster that repeats an operation.
@@ -53,8 +53,8 @@ fn read(cluster: &mut Cluster) {
     cluster.settle();
 }
 
-/// A follower rejects an append because the preceding entry has another term in its log. It then
-/// searches for the last entry at which the logs might match.
+/// A follower rejects an append because the preceding entry has a different term in its log. It
+/// then searches for the last entry at which the logs might match.
 struct Rejection {
     follower: Node,
     message: Message,

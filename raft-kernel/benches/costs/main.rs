@@ -1,10 +1,10 @@
 //! Measures the cost of the engine: `cargo bench -p raft-kernel`. Use `-- --help` to list the
 //! options.
 //!
-//! Everything runs in memory on one thread, including `MemoryStorage`; see `tests/cluster`.
-//! Measurements of a table's rows are interleaved, so that other load on the machine affects all of
-//! them equally. Times depend on the machine. The numbers of allocations and calls to storage do
-//! not, and `tests/claims/allocations.rs` limits them.
+//! Everything runs in memory on one thread, including `MemoryStorage`; see `tests/cluster`. The
+//! rows of a table are measured in interleaved rounds, so that other load on the machine affects
+//! all of them equally. Times depend on the machine. Allocation and storage call counts do not, and
+//! `tests/claims/allocations.rs` enforces limits on them.
 
 #[path = "../../tests/cluster/mod.rs"]
 mod cluster;

@@ -1,4 +1,4 @@
-//! The memory that a stored entry needs.
+//! Memory usage per stored entry.
 
 use allocation_counter::measure;
 use raft_kernel::{Bytes, Entry};
@@ -43,7 +43,7 @@ pub(crate) fn print(options: &Options) {
     println!();
 }
 
-/// Creates commands. The arguments are their number and the length of each in bytes.
+/// Creates commands, given their count and the length of each in bytes.
 type Commands = fn(usize, usize) -> Vec<Bytes>;
 
 struct Line {

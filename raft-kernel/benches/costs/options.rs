@@ -29,7 +29,7 @@ pub(crate) enum Request {
     Measure(Options),
 }
 
-/// The extent of the measurements, from smallest to largest.
+/// The size of a benchmark run, from smallest to largest.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Scale {
     Smoke,
@@ -51,8 +51,7 @@ impl Options {
         self.filters.is_empty() || self.filters.iter().any(|filter| name.contains(filter))
     }
 
-    /// Returns the log lengths to measure at the chosen scale. They also serve as numbers of
-    /// pending writes.
+    /// Returns the log lengths to measure at the chosen scale. They also serve as backlog depths.
     pub(crate) fn lengths(&self) -> impl Iterator<Item = u64> + use<> {
         let longest = match self.scale {
             Scale::Smoke => 1_000,

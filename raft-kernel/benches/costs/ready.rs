@@ -10,7 +10,7 @@ use crate::cluster::{Cluster, Shape, carved, write};
 use crate::options::Options;
 use crate::table::{Case, Table};
 
-/// The measured method.
+/// The method to measure.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Step {
     /// `has_ready`

@@ -15,7 +15,7 @@ pub(crate) trait Case {
     /// Runs the round.
     fn run(&mut self);
 
-    /// Returns the usage of all storages so far.
+    /// Returns the total storage usage so far.
     fn storage(&self) -> Tally {
         Tally::default()
     }
@@ -97,7 +97,7 @@ impl Table {
     fn measure(&self, options: &Options) -> Vec<Vec<Round>> {
         let mut cases: Vec<_> = self.lines.iter().map(|line| (line.make)()).collect();
         let mut measured = vec![Vec::new(); cases.len()];
-        // The first round lets buffers grow and caches fill, and does not count.
+        // The first round is a warm-up for buffers and caches, and is discarded.
         for round in 0..=options.rounds {
             for ((case, line), rounds) in cases.iter_mut().zip(&self.lines).zip(&mut measured) {
                 let taken = one_round(&mut **case, line.operations);

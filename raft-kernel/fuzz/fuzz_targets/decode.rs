@@ -1,4 +1,4 @@
-//! Decodes the fuzzer's bytes as messages, and passes these to a node.
+//! Decodes the fuzzer's bytes as messages, and passes them to a node.
 
 #![no_main]
 

@@ -1,4 +1,4 @@
-//! Tests of decoding without a fuzzer, with messages that have a few wrong bytes.
+//! Decoding tests that need no fuzzer. They use messages with a few corrupted bytes.
 //!
 //! `DECODING_SEEDS=a..b cargo test` in this directory runs other seeds.
 
@@ -46,7 +46,7 @@ fn decoded_corrupt_messages_do_not_stop_a_node() {
 
 #[test]
 fn a_wrong_length_is_refused_before_memory_is_allocated() {
-    // An `InstallSnapshot` message whose data claims to have 2^63 bytes.
+    // An `InstallSnapshot` message whose data claims to be 2^63 bytes long.
     let claims_too_much = [
         &[2, 1, 3, 8, 5, 1, 0, 0, 0, 0, 0][..],
         &[253, 0, 0, 0, 0, 0, 0, 0, 128],

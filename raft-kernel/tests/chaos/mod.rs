@@ -1,4 +1,4 @@
-//! A cluster with random faults, which depend on a seed.
+//! A cluster with random faults, generated from a seed.
 
 mod recovery;
 mod settings;

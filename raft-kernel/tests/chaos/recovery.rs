@@ -1,4 +1,4 @@
-//! Recovery: when the faults stop, the cluster must become healthy again without help.
+//! When the faults stop, the cluster must recover on its own.
 
 use raft_kernel::{ConfState, Error, NodeId};
 

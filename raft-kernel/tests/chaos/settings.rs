@@ -5,7 +5,7 @@ use raft_kernel::{ConfState, Config, InflightLimit, NodeId, StorageWrites, Write
 use crate::network::Network;
 use crate::network::random::Random;
 
-/// The number of steps in a period of a run, and the probabilities of faults in it, in percent.
+/// One period of a run: its number of steps, and its fault probabilities in percent.
 #[derive(Clone, Copy)]
 pub(crate) struct Profile {
     pub(crate) steps: u32,
@@ -44,13 +44,13 @@ pub(crate) fn cluster(random: &mut Random) -> Network {
 
 /// Settings that should be the same on all nodes of a cluster.
 #[derive(Clone, Copy)]
-#[allow(clippy::struct_excessive_bools)] // Each is one switch of `Config`.
+#[allow(clippy::struct_excessive_bools)] // Each is an independent setting.
 struct Features {
     check_quorum: bool,
     pre_vote: bool,
     step_down_on_removal: bool,
     all_asynchronous: bool,
-    /// A node with a shorter timeout than the others would disturb every election that it cannot
+    /// A node with a shorter timeout than the others would disrupt every election that it cannot
     /// win.
     election_ticks: u32,
 }

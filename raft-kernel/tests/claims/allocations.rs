@@ -1,13 +1,13 @@
-//! Limits on the cost of the engine, in numbers that are the same in every run: allocations, bytes
-//! and calls to storage. No test depends on timing; use `cargo bench -p raft-kernel` for that.
+//! Limits on the cost of the engine, measured by deterministic counts: allocations, bytes and calls
+//! to storage. No test depends on timing; use `cargo bench -p raft-kernel` for that.
 //!
 //! There are two kinds of tests. The first kind limits the cost of a committed entry, with little
 //! headroom above the current value. If a change exceeds such a limit, find the reason before you
 //! raise the limit. The second kind checks that the cost of an operation does not grow with the
 //! length of the log or the number of past configuration changes.
 //!
-//! The numbers include the whole cluster in memory with its `MemoryStorage`, after its buffers have
-//! grown to the size that the load needs; see `cluster`.
+//! The counts cover the whole in-memory cluster, including `MemoryStorage`, after its buffers have
+//! reached their steady-state size; see `cluster`.
 
 use std::sync::OnceLock;
 
@@ -23,7 +23,7 @@ struct Cost {
     storage: Tally,
 }
 
-/// Measures the cost of `operation` on all nodes together.
+/// Measures the cost of `operation`, summed over all nodes.
 fn cost(cluster: &mut Cluster, operation: impl FnOnce(&mut Cluster)) -> Cost {
     let before = cluster.storage();
     let allocations = measure(|| operation(cluster)).count_total;
@@ -35,9 +35,9 @@ fn cost(cluster: &mut Cluster, operation: impl FnOnce(&mut Cluster)) -> Cost {
 
 // Allocations per committed entry.
 
-/// The maximum number of allocations for a batch of proposals, until all nodes have applied it. The
+/// The maximum number of allocations from proposing a batch until all nodes have applied it. The
 /// columns are the number of nodes, the size of the batch, how the nodes write to storage, and the
-/// allocations on all nodes together.
+/// total allocations across all nodes.
 ///
 /// The entries of a batch are stored in one sequence, which storage, followers and the state
 /// machine share. An asynchronous leader allocates a new list of messages for each `Ready` that
@@ -164,7 +164,7 @@ fn a_round_of_heartbeats_allocates_nothing_but_the_lists_of_messages() {
 
 const LENGTHS: [u64; 4] = [1_000, 10_000, 100_000, 1_000_000];
 
-/// The costs of all operations in a cluster of three nodes with a log of a certain length.
+/// The costs of all operations in a cluster of three nodes for one log length.
 #[derive(Clone, Copy, Debug)]
 struct Costs {
     length: u64,
@@ -204,7 +204,8 @@ impl Costs {
         }
     }
 
-    /// Returns the costs for all lengths, starting with synchronous nodes.
+    /// Returns the costs for all lengths, first for synchronous nodes and then for asynchronous
+    /// ones.
     fn all() -> &'static [Costs] {
         static ALL: OnceLock<Vec<Costs>> = OnceLock::new();
         ALL.get_or_init(|| {

@@ -1,7 +1,7 @@
 //! Messages that no correct node would send.
 //!
-//! A faulty node must not stop or corrupt other nodes. Most of these messages are refused with a
-//! reason and change nothing. The others do no harm.
+//! A faulty node must not be able to stop or corrupt other nodes. Most of these messages are
+//! refused with a reason and change nothing. The others do no harm.
 
 use crate::network::random::Random;
 use crate::network::words::{

@@ -1,4 +1,4 @@
-//! When followers learn the commit index, with [`CommitMessages::Piggybacked`] in particular.
+//! When followers learn the commit index, especially with [`CommitMessages::Piggybacked`].
 
 use crate::network::words::{accepted, append, message};
 use crate::network::{Network, asynchronous, plain};
@@ -85,7 +85,7 @@ fn a_configuration_change_takes_effect_on_all_nodes_immediately() {
     }
 }
 
-/// Lets node 3 acknowledge entry 3 late: after the other nodes, and after a heartbeat. Returns the
+/// Makes node 3 acknowledge entry 3 late: after the other nodes, and after a heartbeat. Returns the
 /// messages that node 1 then sends.
 fn responses_to_a_late_acknowledgement(propose: impl Fn(&mut Network)) -> Vec<Message> {
     let mut network = with_leader(piggybacked);

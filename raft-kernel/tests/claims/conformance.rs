@@ -1,5 +1,5 @@
-//! Conformance with etcd-io/raft: the engine runs the test scripts of etcd-io/raft, and must behave
-//! in the same way at every step.
+//! Conformance with etcd-io/raft: the engine runs that project's test scripts, and must behave the
+//! same way at every step.
 //!
 //! ```text
 //! ETCD_RAFT_DIR=/path/to/etcd-io/raft cargo test -p raft-kernel -- conformance --nocapture

@@ -1,8 +1,8 @@
 //! Membership changes (dissertation, chapter 4).
 //!
-//! There is one change at a time, and each is an entry in the log. Adding or removing a single
-//! voter takes one step (4.1). Larger changes use a joint configuration, in which decisions need
-//! two majorities (4.3). A change takes effect when it is applied.
+//! Only one change can be in progress at a time, and each change is a log entry. Adding or removing
+//! a single voter takes one step (4.1). Larger changes use a joint configuration, in which
+//! decisions need two majorities (4.3). A change takes effect when it is applied.
 
 use crate::network::server::MachineFate;
 use crate::network::words::{accepted, append, message, vote, vote_request};
@@ -278,7 +278,7 @@ fn leaving_a_joint_configuration_is_proposed_only_once() {
     );
 }
 
-/// trap 23: the guard is the call of `leave_joint_automatically` in `tick_as_leader`. A leader
+/// trap 23: the guard is the call to `leave_joint_automatically` in `tick_as_leader`. A leader
 /// cannot propose anything during a leadership transfer, so it must try again when the transfer is
 /// abandoned.
 #[test]

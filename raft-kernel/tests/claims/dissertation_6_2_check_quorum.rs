@@ -2,7 +2,7 @@
 //!
 //! A leader steps down if it has not heard from a majority for an election timeout, so that clients
 //! look for another leader (6.2). Voters that hear from a leader ignore candidates, so that a
-//! removed or returning node does not disturb the cluster (4.2.3).
+//! removed or returning node does not disrupt the cluster (4.2.3).
 
 use crate::network::words::{
     START, accepted, heartbeat, message, pre_vote_request, vote, vote_request,
@@ -130,7 +130,7 @@ fn the_target_of_a_leadership_transfer_is_not_ignored() {
 }
 
 /// trap 28: the guard is `recently_active = true` in `newcomer`. Node 2 was added immediately
-/// before the quorum check, so it has not been able to respond yet.
+/// before the quorum check, so it has not had time to respond yet.
 #[test]
 fn a_new_node_counts_as_active_until_the_next_quorum_check() {
     let mut network = with_leader(1);
@@ -275,8 +275,8 @@ fn a_node_in_a_newer_term_can_rejoin_with_pre_vote_too() {
 }
 
 /// trap 31: the guard is `quorum_active` in `step_down_without_quorum`. Only node 3 is connected to
-/// a majority, but it still hears from the old leader, which can reach no other node. As long as
-/// that leader does not step down, node 3 starts no election, and no other node can win one.
+/// a majority, but it still hears from the old leader, which cannot reach any other node. As long
+/// as that leader does not step down, node 3 starts no election, and no other node can win one.
 #[test]
 fn a_leader_without_a_quorum_does_not_block_the_election_of_another() {
     for config in [with_check_quorum, with_pre_vote] {

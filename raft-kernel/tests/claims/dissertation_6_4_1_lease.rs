@@ -55,9 +55,9 @@ fn an_isolated_leader_loses_its_lease_and_drops_reads() {
     assert!(matches!(refused, Err(Error::RequestDropped(why)) if why == reason));
 }
 
-/// The guard is `Lease::holds`. A quorum check counts all responses of the last election timeout.
-/// So an isolated leader can remain the leader for almost two timeouts, while its followers wait
-/// for only one. Being the leader is therefore not enough to serve reads.
+/// The guard is `Lease::holds`. A quorum check counts every response received during the last
+/// election timeout, so an isolated leader can remain the leader for almost two timeouts, while its
+/// followers wait for only one. Being the leader is therefore not enough to serve reads.
 #[test]
 fn the_lease_ends_before_another_leader_can_be_elected() {
     let mut network = with_leader();
@@ -109,7 +109,7 @@ fn a_lease_starts_when_the_heartbeats_are_sent() {
 }
 
 /// The guard is `Raft::campaign`. Only node 2 hears from the leader, so the lease depends on it.
-/// Node 3 no longer waits for the leader, so it would vote for node 2.
+/// Node 3 no longer considers the leader alive, so it would vote for node 2.
 #[test]
 fn a_follower_that_supports_a_lease_refuses_to_campaign() {
     let mut network = with_leader();
@@ -129,8 +129,8 @@ fn a_follower_that_supports_a_lease_refuses_to_campaign() {
 }
 
 /// The guard is in `handle_newer_term`. Node 3 was isolated, and its term has increased. It now
-/// receives a delayed heartbeat from the time when node 2 was the leader, and responds with its
-/// newer term. If node 2 adopted this term, it would forget its leader and vote for node 3.
+/// receives a delayed heartbeat from when node 2 was the leader, and responds with its newer term.
+/// If node 2 adopted this term, it would forget its leader and vote for node 3.
 #[test]
 fn a_late_response_from_a_newer_term_does_not_end_the_support_for_a_lease() {
     let mut network = Network::with(3, with_lease_reads);

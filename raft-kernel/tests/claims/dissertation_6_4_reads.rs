@@ -6,7 +6,7 @@
 //! uses a round of heartbeats (6.4) or a lease (6.4.1). A follower requests the index from the
 //! leader (6.4, last paragraph).
 //!
-//! `reads_mixed_up.rs` tests the ids of reads, and `dissertation_6_4_1_lease.rs` tests the lease.
+//! `reads_mixed_up.rs` tests read ids, and `dissertation_6_4_1_lease.rs` tests the lease.
 
 use crate::network::words::{accepted, append, command, message, vote};
 use crate::network::{Network, plain};
@@ -181,7 +181,7 @@ fn a_leader_with_a_lease_answers_reads_without_messages() {
 }
 
 /// trap 29: the guard is `committed_in_own_term` in `handle_read_request`. The previous leader has
-/// committed index 3, which the new one does not know yet. A read at index 1 would miss 'a'.
+/// committed index 3, but the new leader does not know that yet. A read at index 1 would miss 'a'.
 #[test]
 fn a_read_waits_until_the_leader_has_committed_an_entry_of_its_own_term() {
     for config in [plain, with_lease_reads] {
@@ -341,8 +341,9 @@ fn in_a_joint_configuration_a_read_needs_both_majorities() {
     }
 }
 
-/// The guard is `JointConfig::is_singleton`. A joint configuration can have a single voter, which
-/// is the same in both halves. No other node could confirm a read by responding to a heartbeat.
+/// The guard is `JointConfig::is_singleton`. Both halves of a joint configuration can consist of
+/// the same single voter. There is then no other node to confirm a read by responding to a
+/// heartbeat.
 #[test]
 fn the_only_voter_of_a_joint_configuration_answers_reads_immediately() {
     let mut network = Network::of(1);

@@ -111,7 +111,7 @@ fn a_majority_of_refused_pre_votes_leaves_the_term_unchanged() {
     assert_eq!((network.role(1), network.term(1)), (Role::Follower, 1));
 }
 
-/// The guard is the arm `RequestPreVoteResponse(VoteOutcome::Granted)` in `handle_newer_term`.
+/// The guard is the `RequestPreVoteResponse(VoteOutcome::Granted)` arm in `handle_newer_term`.
 #[test]
 fn a_late_granted_pre_vote_does_not_change_the_term() {
     let mut network = with_pre_candidate();
@@ -150,7 +150,7 @@ fn a_less_complete_log_gets_no_pre_vote() {
     }
 }
 
-/// The purpose of pre-vote. Without it, the leader would be deposed here.
+/// This is why pre-vote exists: without it, the returning node would depose the leader.
 #[test]
 fn an_isolated_node_returns_without_an_election() {
     let remains_leader = |config: fn(NodeId) -> Config| {
@@ -174,7 +174,7 @@ fn an_isolated_node_returns_without_an_election() {
     assert!(!remains_leader(plain));
 }
 
-/// trap 27: the guard is the arm `RequestPreVote` in `handle_older_term`. Node 1 has the most
+/// trap 27: the guard is the `RequestPreVote` arm in `handle_older_term`. Node 1 has the most
 /// up-to-date log but an old term. Node 2 has the newest term but a shorter log. The third node is
 /// down. If node 2 did not report its term, neither of them could ever win.
 #[test]
@@ -265,8 +265,9 @@ fn nodes_with_and_without_pre_vote_elect_each_other() {
 }
 
 /// The guard is the term of the last entry in `Raft::restart`. Two of three nodes are running.
-/// After a crash, node 2 has an entry of term 9, but lost the hard state with this term. If it
-/// requested a pre-vote for term 5 with such an entry, the request would be rejected as invalid.
+/// After a crash, node 2 has an entry of term 9, but has lost the hard state that recorded that
+/// term. If it requested a pre-vote for term 5 with such an entry, the request would be rejected as
+/// invalid.
 #[test]
 fn a_node_that_lost_its_hard_state_adopts_the_term_of_its_last_entry() {
     let mut network = Network::with_logs(&[&[9], &[9, 9], &[9]], with_pre_vote);

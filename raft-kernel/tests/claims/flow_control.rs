@@ -19,7 +19,7 @@ fn ten_bytes() -> Vec<u8> {
     vec![b'x'; 10]
 }
 
-/// Allows one entry per message, and the given number and size of unacknowledged messages.
+/// Allows one entry per message, and limits the number and total size of in-flight messages.
 fn window(messages: usize, bytes: u64) -> impl Fn(NodeId) -> Config {
     move |id| Config {
         max_message_bytes: 1,
@@ -28,7 +28,7 @@ fn window(messages: usize, bytes: u64) -> impl Fn(NodeId) -> Config {
     }
 }
 
-/// Creates three nodes. Node 1 is the leader, and the test sends the responses of node 2, which has
+/// Creates three nodes. Node 1 is the leader, and the test responds on behalf of node 2, which has
 /// acknowledged the first entry.
 fn with_manual_follower(config: impl Fn(NodeId) -> Config) -> Network {
     let mut network = Network::with(3, config);
@@ -62,7 +62,7 @@ fn progress(network: &mut Network) -> Progress {
     network.status(1).progress[&2].clone()
 }
 
-/// Lets node 2 respond to a heartbeat. Returns the number of entries in each append that follows.
+/// Makes node 2 respond to a heartbeat. Returns the number of entries in each append that follows.
 fn answer_heartbeat(network: &mut Network) -> Vec<usize> {
     let body = MessageBody::HeartbeatResponse { read: None };
     let sent = network.hear(message(2, 1, 2, body));
@@ -308,7 +308,7 @@ fn a_new_term_resets_the_size_of_uncommitted_proposals() {
     assert_eq!(propose(&mut network, 2).len(), 2);
 }
 
-/// The limit applies to all entries that are being applied, in all `ApplyWork`s together.
+/// The limit applies to all entries that are being applied, summed over all `ApplyWork`s.
 #[test]
 fn the_size_of_entries_that_are_being_applied_is_limited() {
     let mut network = Network::with(1, |id| Config {

@@ -1,11 +1,11 @@
-//! A node never panics, whatever its input is. It continues, or returns an error.
+//! A node never panics on any input. It either continues or returns an error.
 //!
 //! Each seed creates three nodes with random settings, and an attack on them; see `hostile`.
-//! Messages between the nodes are modified, repeated, delayed and mixed with invented ones. In some
-//! runs, the storage or the caller is faulty, too. The node may then stop, but it must not panic.
-//! In all other runs, `hostile::witness` checks the node after every input: no message stops it, it
-//! breaks no promise, it retracts nothing that was committed or handed out, and its memory use is
-//! bounded by the amount of input.
+//! Messages between the nodes are modified, duplicated, delayed and mixed with fabricated ones. In
+//! some runs, the storage or the caller is faulty, too. The node may then stop, but it must not
+//! panic. In all other runs, `hostile::witness` checks the node after every input: no message stops
+//! it, it breaks no promise, it retracts nothing that was committed or handed out, and its memory
+//! use is bounded by the amount of input.
 //!
 //! `HOSTILE_SEEDS=a..b cargo test -p raft-kernel hostile_input` runs other seeds, and
 //! `HOSTILE_TRACE=1` prints every input.
@@ -130,7 +130,7 @@ fn sent(snapshot: Snapshot) -> (RawNode<MemoryStorage>, Result<(), Error>) {
     (node, answer)
 }
 
-/// The first entry of the new leader would exceed the highest index, and no node could start with
+/// The first entry of the new leader would exceed the maximum index, and no node could start with
 /// such a log.
 #[test]
 fn a_node_whose_log_cannot_grow_does_not_become_the_leader() {
@@ -149,8 +149,7 @@ fn a_node_whose_log_cannot_grow_does_not_become_the_leader() {
     RawNode::new(&Config::new(1), storage).expect("the node restarts from its own data");
 }
 
-/// As the leader, a node with this configuration would propose to leave it again and again, and
-/// fill its log.
+/// As the leader, a node with this configuration would keep proposing to leave it, filling its log.
 #[test]
 fn a_joint_configuration_that_cannot_be_left_is_refused() {
     let (mut node, answer) = sent(Snapshot {
@@ -211,7 +210,7 @@ proptest! {
         ..ProptestConfig::default()
     })]
 
-    /// Generates attacks from random bytes instead of a seed. A failure can then be reduced to the
+    /// Generates attacks from random bytes instead of a seed. A failure can then be shrunk to the
     /// few bytes that cause it.
     #[test]
     fn random_bytes_as_an_attack_find_no_violation(

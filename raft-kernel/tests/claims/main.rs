@@ -1,5 +1,5 @@
-//! The integration tests of this crate, with one module per topic. They share one program, because
-//! linking a separate program for each module would take longer than running the tests.
+//! The integration tests of this crate, with one module per topic. They share one binary, because
+//! linking one for each module would take longer than running the tests.
 
 #[path = "../chaos/mod.rs"]
 mod chaos;

@@ -1,8 +1,7 @@
 //! Nodes with an outdated configuration, and how they learn about newer ones.
 //!
-//! A change takes effect when it is applied. For some time, some nodes therefore request votes from
-//! former voters, and not from new ones. All nodes must still learn about newer terms and about the
-//! change.
+//! A change takes effect when it is applied. Until then, a node requests votes from the old voters
+//! instead of the new ones. All nodes must still learn about newer terms and about the change.
 
 use crate::network::server::MachineFate;
 use crate::network::words::{append, heartbeat, message, vote, vote_request};
@@ -28,7 +27,7 @@ fn a_leader_learns_about_the_newer_term_of_a_node_that_does_not_know_it() {
     assert_eq!(terms, [(1, 4)]);
 }
 
-/// The guard is `!is_voter` in the arm `RequestVote` of `handle_older_term`. Nodes 1 and 3 do not
+/// The guard is `!is_voter` in the `RequestVote` arm of `handle_older_term`. Nodes 1 and 3 do not
 /// request votes from each other, so neither would learn about the other's term.
 #[test]
 fn a_candidate_learns_about_the_newer_term_of_a_node_that_does_not_know_it() {
@@ -134,7 +133,7 @@ fn a_node_does_not_commit_an_entry_that_its_log_does_not_contain() {
 }
 
 /// The guard is `Role::Leader` in `learn_commit`. A leader determines the commit index itself, and
-/// does not step down because of a late candidate.
+/// does not step down because of a late vote request.
 #[test]
 fn a_leader_does_not_step_down_because_a_candidate_knows_about_a_change() {
     let mut network = with_unknown_removal(1);
@@ -152,9 +151,9 @@ fn a_leader_does_not_step_down_because_a_candidate_knows_about_a_change() {
     assert_eq!((network.role(1), network.commit(1)), (Role::Leader, 1));
 }
 
-/// Without the guards above, no node could ever win. Node 2 was the leader and removed itself. Its
-/// log has one more entry, so it refuses to vote for node 1. But as long as node 1 does not know
-/// that the removal is committed, it needs the vote of node 2.
+/// Without the guards above, no node could ever win this election. Node 2 was the leader and
+/// removed itself. Its log has one more entry, so it refuses to vote for node 1. But as long as
+/// node 1 does not know that the removal is committed, it needs the vote of node 2.
 #[test]
 fn a_cluster_elects_a_leader_after_the_commit_of_a_removal_was_lost() {
     let mut network = Network::of(2);
@@ -211,9 +210,9 @@ fn a_refused_vote_from_an_older_term_also_reports_a_removal() {
 }
 
 /// The guard is `Raft::commit_proven_changes`. The original voters were nodes 1, 2 and 3. Then
-/// nodes 4 and 5 were added one after the other. After a crash, node 2 has both changes, but lost
-/// the commit index that came with the second one. If it requested votes from the three original
-/// voters, it could win against a majority of the five.
+/// nodes 4 and 5 were added one after the other. After a crash, node 2 has both changes, but has
+/// lost the commit index that came with the second one. If it requested votes from the three
+/// original voters, it could win without a majority of the five.
 #[test]
 fn a_node_that_lost_its_commit_index_does_not_campaign_with_outdated_voters() {
     let voters = ConfState::of_voters(1..=3);
@@ -245,7 +244,8 @@ fn a_node_that_lost_its_commit_index_does_not_campaign_with_outdated_voters() {
 
 /// The guard is the term of the last entry in `Raft::restart`. Nodes 1 and 2 elected node 1 as the
 /// leader of term 2. Node 1 then added nodes 4 and 5, which never voted in this term. After a
-/// crash, node 3 has the snapshot that contains them, but lost the hard state with the term.
+/// crash, node 3 has the snapshot that contains them, but has lost the hard state that recorded the
+/// term.
 #[test]
 fn a_node_that_lost_its_term_does_not_become_its_second_leader() {
     let voters = ConfState::of_voters(1..=3);

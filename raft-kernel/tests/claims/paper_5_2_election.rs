@@ -218,7 +218,7 @@ fn a_learner_does_not_start_an_election() {
 }
 
 /// trap 5: the guard is `has_voted` in `count_vote`. A candidate requests votes before its own vote
-/// is written. If the votes of others were enough to make it the leader, it could lead the same
+/// is written. If the other nodes' votes were enough to make it the leader, it could lead the same
 /// term again after a crash, with different entries. The randomized tests found this.
 #[test]
 fn a_candidate_becomes_the_leader_only_after_its_own_vote_is_stored() {

@@ -129,8 +129,8 @@ fn a_late_append_does_not_truncate_the_log() {
     assert_eq!(network.terms(1), [1, 1, 1]);
 }
 
-/// The logs of figure 7 of the paper, which a new leader of term 8 may find. All indexes are higher
-/// by 1 here, because of the initial snapshot.
+/// The logs from figure 7 of the paper, as a new leader of term 8 may find them. All indexes are
+/// shifted by 1 here, because of the initial snapshot.
 #[test]
 fn a_leader_repairs_every_log_of_figure_7() {
     let leader: &[u64] = &[1, 1, 1, 4, 4, 5, 5, 6, 6, 6];
@@ -253,7 +253,7 @@ fn a_late_rejection_does_not_move_next_back() {
     // A new rejection moves `next` back, but never to an acknowledged entry.
     let answers = network.hear(message(2, 1, 2, rejected(4, (0, 0))));
     assert_eq!(appends_to(2, &answers), [(3, 0)]);
-    // A rejection of acknowledged entries is outdated, even if it looks new.
+    // A rejection of acknowledged entries is stale, even if it looks new.
     let answers = network.hear(message(2, 1, 2, rejected(3, (0, 0))));
     assert_eq!(appends_to(2, &answers), []);
 }

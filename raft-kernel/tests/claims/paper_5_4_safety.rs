@@ -1,7 +1,7 @@
 //! Safety (paper, section 5.4).
 //!
 //! A leader has all committed entries, because voters refuse candidates with less up-to-date logs
-//! (5.4.1). A leader commits only entries of its own term by counting replicas (5.4.2, figure 8).
+//! (5.4.1). A leader counts replicas only to commit entries of its own term (5.4.2, figure 8).
 
 use crate::network::server::MachineFate;
 use crate::network::words::{accepted, append, command, message, vote, vote_request};
@@ -75,7 +75,7 @@ fn a_leader_does_not_commit_entries_of_earlier_terms_by_counting_replicas() {
         1,
         "stored on three of five nodes, but not committed"
     );
-    // (e): when a majority has the new entry of n1, this entry and the one of term 2 are committed.
+    // (e): when a majority has n1's new entry, both it and the entry of term 2 are committed.
     for from in [2, 3] {
         network.hear(message(from, 1, 4, accepted(3)));
     }
@@ -104,7 +104,7 @@ fn a_new_leader_commits_earlier_entries_with_an_entry_of_its_own() {
 }
 
 /// trap 10: the guard is in `Raft::restart`, which commits all applied entries. The stored commit
-/// index may be out of date, because a node does not wait until it is durable.
+/// index may be out of date, because a node does not wait for it to become durable.
 #[test]
 fn a_node_starts_if_its_state_machine_is_ahead_of_the_stored_commit_index() {
     let mut network = Network::of(3);

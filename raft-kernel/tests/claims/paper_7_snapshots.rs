@@ -94,7 +94,7 @@ fn an_outdated_snapshot_does_not_remove_committed_entries() {
     assert!(events.contains(&Event::IgnoredSnapshot { index: 2 }));
 }
 
-/// trap 16: the guard is the arm `ProgressState::Snapshot` of `handle_accepted`. The follower
+/// trap 16: the guard is the `ProgressState::Snapshot` arm of `handle_accepted`. The follower
 /// catches up by other means, and never acknowledges the snapshot itself.
 #[test]
 fn a_follower_that_catches_up_by_other_means_ends_the_wait_for_a_snapshot() {
@@ -124,7 +124,7 @@ fn a_follower_that_catches_up_by_other_means_ends_the_wait_for_a_snapshot() {
     );
 }
 
-/// The guard is the condition `log_continues` in `handle_accepted`. The next entries for this
+/// The guard is the `log_continues` condition in `handle_accepted`. The next entries for this
 /// follower are compacted. If the leader continued with them, it would send a second snapshot while
 /// the first one is still pending.
 #[test]
@@ -250,7 +250,7 @@ fn an_earlier_change_does_not_alter_the_configuration_of_a_snapshot() {
 
 /// trap 19: the guard is that `restore` accepts a snapshot that does not contain this node. Here,
 /// the node was added after the snapshot was created. The randomized tests found that the leader
-/// sent such a snapshot again and again, and the new node always refused it.
+/// kept resending such a snapshot, and the new node kept refusing it.
 #[test]
 fn a_new_node_accepts_a_snapshot_that_does_not_contain_it() {
     let mut network = Network::of(2);

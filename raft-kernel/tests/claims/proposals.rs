@@ -34,7 +34,8 @@ fn forwarded(to: NodeId, payloads: Vec<Payload>) -> raft_kernel::Message {
     message(from, to, 0, MessageBody::Propose { payloads })
 }
 
-/// Checks in three ways that the node drops proposals with the given reason and returns them.
+/// Checks that the node drops a command, a configuration change and a forwarded batch with the
+/// given reason, and returns each of them.
 #[track_caller]
 fn assert_dropped(node: &mut RawNode<MemoryStorage>, expected: DropReason, text: &str) {
     let id = node.id();
@@ -197,7 +198,7 @@ fn a_removed_leader_returns_proposals() {
     assert_dropped(network.node(1), DropReason::NotAMember, text);
 }
 
-/// No log reaches the highest index in practice, but a corrupt one might.
+/// No log reaches the maximum index in practice, but a corrupt one might.
 #[test]
 fn a_proposal_to_a_full_log_is_returned() {
     let mut network = Network::founded_as(&ConfState::default(), []);

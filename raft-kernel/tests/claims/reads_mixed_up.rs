@@ -1,7 +1,7 @@
 //! Matching responses to reads, a problem that section 6.4 of the dissertation leaves open.
 //!
 //! Each read has an id that its node has never used before, whatever context the caller provides.
-//! Responses that are late, repeated, from another term or unexpected are ignored.
+//! Responses that are late, duplicated, from another term or unexpected are ignored.
 
 use crate::network::words::message;
 use crate::network::{Network, plain};

@@ -1,8 +1,8 @@
 //! The contract of `Ready`: what a caller receives, in which order, and what it must do.
 //!
-//! The sources are figure 2 of the paper ("updated on stable storage before responding to RPCs")
-//! and section 10.2.1 of the dissertation, which allows a leader to send entries before its own
-//! write is complete.
+//! It is based on figure 2 of the paper ("updated on stable storage before responding to RPCs") and
+//! section 10.2.1 of the dissertation, which allows a leader to send entries before its own write
+//! is complete.
 
 use std::convert::Infallible;
 use std::ops::Range;
@@ -352,7 +352,7 @@ fn a_stored_configuration_older_than_the_log_is_refused() {
     assert!(refused.contains("starts with entry 10"), "{refused}");
 }
 
-/// A storage that does not return the index of its configuration.
+/// A `Storage` that does not report the index of its configuration.
 #[derive(Debug)]
 struct Forgetful(MemoryStorage);
 

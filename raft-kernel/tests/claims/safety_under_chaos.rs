@@ -1,10 +1,10 @@
 //! The safety properties of Raft, tested with many kinds of faults at once.
 //!
 //! Figure 3 of the paper lists five properties that always hold, even if messages are lost,
-//! repeated, delayed and reordered, and nodes crash at any time. Each seed creates a cluster, its
+//! duplicated, delayed and reordered, and nodes crash at any time. Each seed creates a cluster, its
 //! settings and the faults. `network::observer` checks the properties after every step. At the end,
 //! all faults stop, and the cluster must elect a leader and bring every node up to date within a
-//! limited time.
+//! bounded time.
 //!
 //! `CHAOS_SEEDS=a..b cargo test -p raft-kernel safety_under_chaos` runs other seeds.
 

@@ -1,8 +1,8 @@
 //! A leader whose storage has stopped responding steps down, so that another node can take over.
 //!
 //! Neither the paper nor the dissertation covers this. Heartbeats do not need a disk, so a leader
-//! with a hanging disk would prevent elections, although it could no longer complete the writes of
-//! its clients.
+//! with a hung disk would prevent elections, although it could no longer complete its clients'
+//! writes.
 
 use crate::network::words::{message, vote, vote_request};
 use crate::network::{Network, asynchronous, founded, plain};
@@ -11,7 +11,7 @@ use raft_kernel::{
     RawNode, Role, StorageWrites, WriteTimeout,
 };
 
-/// The limit in most tests. It is longer than an election timeout, which is 10 ticks.
+/// The write timeout in most tests. It is longer than an election timeout, which is 10 ticks.
 const LIMIT: u32 = 30;
 
 fn with_write_timeout(id: NodeId) -> Config {
@@ -29,7 +29,7 @@ fn default_settings(id: NodeId) -> Config {
     }
 }
 
-/// Node 1 is the leader, and its disk completes no more writes.
+/// Node 1 is the leader, and its disk has stopped completing writes.
 fn with_hanging_disk(count: NodeId, config: fn(NodeId) -> Config) -> Network {
     let mut network = Network::with(count, config);
     network.elect(1);
@@ -120,7 +120,7 @@ fn a_node_with_working_storage_replaces_a_stalled_leader() {
 fn a_slow_disk_that_completes_writes_in_time_does_not_depose_the_leader() {
     let mut network = with_hanging_disk(3, with_write_timeout);
     for _ in 0..20 {
-        // The queue grows, so its oldest write soon waits for longer than the limit.
+        // The queue grows, so the age of its oldest write soon exceeds the timeout.
         network.propose(1, "a");
         network.propose(1, "b");
         tick(&mut network, LIMIT - 1);
@@ -172,8 +172,8 @@ fn a_node_with_stalled_storage_does_not_start_an_election() {
     network.elect(1);
 }
 
-/// The disk of a follower stops responding shortly before the leader fails. By then, the disk has
-/// been silent for less than the write timeout, but long enough to show that a vote would not be
+/// A follower's disk stops responding shortly before the leader fails. By then, the disk has been
+/// unresponsive for less than the write timeout, but long enough to show that a vote would not be
 /// written either.
 #[test]
 fn a_follower_with_stalled_storage_does_not_disturb_an_election() {
@@ -189,7 +189,7 @@ fn a_follower_with_stalled_storage_does_not_disturb_an_election() {
     assert_eq!(network.term(2), 2);
 }
 
-/// A hanging disk can only be detected when there is something to write.
+/// A hung disk can only be detected when there is something to write.
 #[test]
 fn a_candidate_with_a_hanging_disk_costs_only_one_term() {
     let mut network = Network::with(3, with_write_timeout);
@@ -257,8 +257,8 @@ fn the_default_write_timeout_grows_with_the_election_timeout() {
     }
 }
 
-/// A caller may drop an acknowledgement that the node does not need, such as that of a vote for
-/// another node.
+/// A caller may drop an acknowledgement that the node does not need, such as the one for writing a
+/// vote for another node.
 #[test]
 fn an_optional_acknowledgement_does_not_prevent_an_election() {
     let storage = founded(ConfState::of_voters([1, 2, 3]));

@@ -18,7 +18,7 @@ type Node = RawNode<Fragile>;
 
 const REASON: &str = "storage: sector 7 cannot be read";
 
-/// Creates a storage with the initial snapshot of three nodes, a log of six commands, and a later
+/// Creates storage with the initial snapshot of three nodes, a log of six commands, and a later
 /// snapshot.
 fn storage() -> Fragile {
     let memory = with_log(ConfState::of_voters(1..=3), &[1, 1, 2, 2, 2, 2]);
@@ -194,8 +194,8 @@ fn assert_stopped(node: &mut Node, what: &str) {
     );
 }
 
-/// Repeats an operation with a storage that fails at its first call, then at its second call, and
-/// so on, until no call fails. Returns the number of attempts before that.
+/// Repeats an operation with storage that fails on the first call, then on the second, and so on,
+/// until no call fails. Returns the number of attempts before that.
 fn fail_everywhere(
     what: &str,
     begin: impl Fn() -> (Node, Fragile),
@@ -325,7 +325,7 @@ fn a_stopped_node_accepts_no_acknowledgement() {
     assert!(!node.has_ready());
 }
 
-/// A node that has stopped does not recover, even if its storage does. It must be created again.
+/// A node that has stopped does not recover, even if its storage does. It must be recreated.
 #[test]
 fn a_node_continues_after_it_was_created_again() {
     let (mut node, storage) = follower(plain);
@@ -351,8 +351,9 @@ fn a_stopped_node_reports_it_even_with_an_outstanding_ready() {
     assert_stopped(&mut node, "a campaign");
 }
 
-/// A storage could return no entries if it applied the size limit to the first entry, too. If the
-/// leader did not stop, it would request the same entries forever and send nothing.
+/// A `Storage` implementation could return no entries if it applied the size limit to the first
+/// entry, too. If the leader did not stop, it would request the same entries forever and send
+/// nothing.
 #[test]
 fn a_storage_that_returns_no_entries_stops_the_node() {
     let (mut node, storage) = leader(plain);

@@ -1,26 +1,26 @@
-//! Known bugs of Raft implementations, and the tests that prevent them here.
+//! Known bugs in Raft implementations, and the tests that prevent them here.
 //!
 //! Each entry was a bug or a near miss in etcd, `raft-rs`, openraft or `LogCabin`, or is described
-//! in the papers. The comment of a test names its guard: the code without which the test fails. The
-//! last column gives the location of the test as `file::test`. Tests that fit into no other file
-//! are below.
+//! in the papers. Each test's comment names its guard: the code without which the test fails. The
+//! last column gives the location of the test as `file::test`. Tests that belong in no other file
+//! are in this one.
 //!
 //! | trap | what goes wrong | test |
 //! |---|---|---|
 //! | 1 | A leader commits an entry of an earlier term because a majority has stored it, and a later leader overwrites it. | `paper_5_4_safety::a_leader_does_not_commit_entries_of_earlier_terms_by_counting_replicas` |
 //! | 2 | A node that writes and applies at the same time applies an entry, and then loses it in a crash. | `paper_5_3_replication::an_asynchronous_node_applies_only_stored_entries` |
 //! | 3 | A late acknowledgement of a write covers other entries that have replaced the written ones. | `paper_5_3_replication::a_late_acknowledgement_does_not_cover_entries_that_were_appended_later` |
-//! | 4 | After an acknowledgement was ignored because it was late, no other one covers its entries. | `paper_5_3_replication::the_next_acknowledgement_covers_entries_that_a_late_one_did_not` |
-//! | 5 | A node sends a vote or an append response, crashes before its write, and no longer knows about it. | `paper_5_1_terms::no_promise_is_sent_before_its_term_is_durable`, `paper_5_2_election::a_candidate_becomes_the_leader_only_after_its_own_vote_is_stored`, `paper_5_2_election::a_vote_request_mentions_only_stored_entries` |
+//! | 4 | A late acknowledgement is ignored, and no later one covers its entries. | `paper_5_3_replication::the_next_acknowledgement_covers_entries_that_a_late_one_did_not` |
+//! | 5 | A node sends a vote or an append response, crashes before its write, and forgets what it promised. | `paper_5_1_terms::no_promise_is_sent_before_its_term_is_durable`, `paper_5_2_election::a_candidate_becomes_the_leader_only_after_its_own_vote_is_stored`, `paper_5_2_election::a_vote_request_mentions_only_stored_entries` |
 //! | 6 | The term of a compacted entry is assumed to be 0, so a slow follower is asked about an entry that does not exist. | `traps::a_compacted_entry_has_no_term` |
 //! | 7 | A heartbeat makes a follower commit entries that differ from the leader's. | `paper_5_3_replication::a_heartbeat_commits_only_entries_that_the_follower_is_known_to_have` |
 //! | 8 | A node whose disk lost the end of its log crashes at the leader's first message, after every restart. | `traps::a_node_that_lost_committed_entries_can_be_replaced_while_it_runs` |
 //! | 9 | An entry that exceeds a size limit is never sent, stored or applied. | `paper_5_3_replication::no_size_limit_stops_replication` |
 //! | 10 | A node does not start because it has applied more entries than its stored commit index says. | `paper_5_4_safety::a_node_starts_if_its_state_machine_is_ahead_of_the_stored_commit_index`, `paper_5_4_safety::a_node_starts_if_the_stored_commit_index_is_beyond_its_log` |
-//! | 11 | A late rejection makes a leader send entries again that were acknowledged long ago. | `paper_5_3_replication::a_late_rejection_does_not_move_next_back`, `traps::a_rejection_of_an_earlier_probe_is_ignored`, `traps::a_rejection_of_acknowledged_entries_is_ignored` |
+//! | 11 | A late rejection makes a leader resend entries that were acknowledged long ago. | `paper_5_3_replication::a_late_rejection_does_not_move_next_back`, `traps::a_rejection_of_an_earlier_probe_is_ignored`, `traps::a_rejection_of_acknowledged_entries_is_ignored` |
 //! | 12 | Reordered acknowledgements make a leader forget which entries a follower has. | `paper_5_3_replication::reordered_acknowledgements_do_not_lower_match` |
 //! | 13 | All messages of a full window are lost, and the leader waits for their responses forever. | `flow_control::a_window_of_lost_messages_is_sent_again` |
-//! | 14 | The size of acknowledged messages is never subtracted, until the leader cannot send any more entries. | `flow_control::acknowledged_messages_no_longer_count_towards_the_size_limit` |
+//! | 14 | The size of acknowledged messages is never subtracted, so the leader eventually cannot send any more entries. | `flow_control::acknowledged_messages_no_longer_count_towards_the_size_limit` |
 //! | 15 | A follower that was reported unreachable and needs no entries remains in the probe state forever. | `flow_control::replication_to_a_follower_resumes_after_it_was_unreachable` |
 //! | 16 | A leader waits for a snapshot that the follower no longer needs. | `paper_7_snapshots::a_follower_that_catches_up_by_other_means_ends_the_wait_for_a_snapshot` |
 //! | 17 | Entries are applied to a state machine that does not have the preceding snapshot yet. | `paper_7_snapshots::entries_are_not_applied_before_the_snapshot_that_they_follow` |
@@ -29,7 +29,7 @@
 //! | 20 | A new voter that does not know about its promotion refuses to vote, and no leader can be elected. | `dissertation_4_membership::a_learner_that_does_not_know_about_its_promotion_votes` |
 //! | 21 | A node is elected by the voters of an outdated configuration. | `dissertation_4_membership::a_node_starts_no_election_before_it_has_applied_every_committed_change`, `paper_7_snapshots::a_node_starts_no_election_while_a_snapshot_is_pending` |
 //! | 22 | Two changes are in progress at the same time, and their majorities do not overlap. | `dissertation_4_membership::a_second_concurrent_change_becomes_an_empty_entry`, `dissertation_4_membership::a_new_leader_refuses_changes_until_it_has_applied_its_whole_log` |
-//! | 23 | A joint configuration is never left, or the leader proposes to leave it again and again. | `dissertation_4_membership::a_joint_configuration_is_left_after_an_abandoned_transfer`, `dissertation_4_membership::leaving_a_joint_configuration_is_proposed_only_once` |
+//! | 23 | A joint configuration is never left, or the leader keeps proposing to leave it. | `dissertation_4_membership::a_joint_configuration_is_left_after_an_abandoned_transfer`, `dissertation_4_membership::leaving_a_joint_configuration_is_proposed_only_once` |
 //! | 24 | The target of a leadership transfer loses its vote, and proposals remain blocked. | `dissertation_4_membership::a_transfer_to_a_node_that_loses_its_vote_is_abandoned` |
 //! | 25 | A removed leader remains the leader. | `dissertation_4_membership::a_removed_leader_steps_down_and_stops_sending`, `dissertation_4_membership::a_removed_leader_that_does_not_step_down_accepts_no_proposals` |
 //! | 26 | A change without steps is treated as invalid, so the joint configuration is not left. | `dissertation_4_membership::a_change_without_steps_leaves_the_joint_configuration` |
@@ -38,7 +38,7 @@
 //! | 29 | A new leader serves a read before it knows all entries that the previous leader committed. | `dissertation_6_4_reads::a_read_waits_until_the_leader_has_committed_an_entry_of_its_own_term`, `dissertation_6_4_reads::the_number_of_pending_reads_is_limited` |
 //! | 30 | Two reads with the same context are confused, and the second one gets the response to the first. | `reads_mixed_up::a_leader_distinguishes_reads_with_the_same_context`, `reads_mixed_up::a_follower_distinguishes_reads_with_the_same_context` |
 //! | 31 | A special case commits entries without a majority, or a leader without a majority prevents the election of another one. | `traps::no_configuration_commits_without_a_majority`, `dissertation_6_2_check_quorum::a_leader_without_a_quorum_does_not_block_the_election_of_another` |
-//! | 32 | The order of messages depends on a hash set, so no run can be repeated. | `traps::a_repeated_run_sends_the_same_messages` |
+//! | 32 | The order of messages depends on a hash set, so runs are not reproducible. | `traps::a_repeated_run_sends_the_same_messages` |
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -122,9 +122,9 @@ fn a_rejection_of_acknowledged_entries_is_ignored() {
     }
 }
 
-/// trap 8: the guard is the error of `RaftLog::commit_to`, which is not fatal. The node reports the
-/// lost entries each time the leader tells it to commit them. It can be restarted, and it can be
-/// replaced by a new member while it runs.
+/// trap 8: the guard is the error from `RaftLog::commit_to`, which is not fatal. The node reports
+/// the lost entries each time the leader tells it to commit them. It can be restarted, and it can
+/// be replaced by a new member while it runs.
 #[test]
 fn a_node_that_lost_committed_entries_can_be_replaced_while_it_runs() {
     let mut network = Network::of(3);
@@ -256,7 +256,7 @@ fn everything_sent() -> Vec<String> {
 }
 
 /// trap 32: the guard is that the engine keeps nodes only in sorted collections, such as
-/// `ProgressMap` and `NodeSet`. The order of a hash set is different in every run.
+/// `ProgressMap` and `NodeSet`. A hash set's iteration order differs from run to run.
 #[test]
 fn a_repeated_run_sends_the_same_messages() {
     let (first, second) = (everything_sent(), everything_sent());

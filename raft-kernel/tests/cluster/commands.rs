@@ -4,8 +4,8 @@ use raft_kernel::Bytes;
 
 use bytes::BytesMut;
 
-/// Creates commands of `length` bytes as slices of read buffers of 64 KiB, as in a server that
-/// reads from a socket. They share the buffers and their reference counts.
+/// Creates commands of `length` bytes as slices of 64 KiB read buffers, as in a server that reads
+/// from a socket. They share the buffers and their reference counts.
 pub(crate) fn carved(count: usize, length: usize) -> Vec<Bytes> {
     const READ: usize = 64 << 10;
     let mut arrived = BytesMut::new();

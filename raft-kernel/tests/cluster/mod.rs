@@ -1,11 +1,11 @@
-//! A cluster in memory that adds hardly any cost of its own to measurements.
+//! An in-memory cluster that adds almost no overhead to measurements.
 //!
 //! It records nothing and reuses its buffers, so all allocations and almost all of the time belong
 //! to the engine and `MemoryStorage`. Every run performs the same calls. `benches/costs` measures
 //! this cluster, and `allocations.rs` limits its allocations.
 //!
-//! A cluster starts with a *past*: a log that all nodes have stored and applied. So a test with a
-//! long log does not have to propose each entry.
+//! A cluster starts with a *past*: a log that all nodes have stored and applied. That way, a test
+//! that needs a long log does not have to propose each entry.
 
 #![allow(dead_code, unused_imports)] // The benches and the tests each use a part of it.
 

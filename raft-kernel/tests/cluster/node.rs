@@ -1,4 +1,4 @@
-//! A node with its storage, a state machine that only counts, and the loop.
+//! A node with its storage, a state machine that only counts commands, and the `Ready` loop.
 
 use std::collections::VecDeque;
 
@@ -10,8 +10,7 @@ use raft_kernel::{
 
 use super::storage::CountingStorage;
 
-/// The log with which a node starts. It follows a snapshot at index 1 of term 1 that contains the
-/// voters.
+/// A node's initial log. It follows a snapshot at index 1 of term 1 that contains the voters.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Past {
     /// The number of committed and applied entries, which have term 1.
@@ -36,7 +35,7 @@ impl Past {
         1 + self.applied
     }
 
-    /// Creates a storage with this past.
+    /// Creates storage with this past.
     pub(crate) fn storage(&self, voters: u64) -> CountingStorage {
         /// The entries are created in chunks, so that a long log is never in memory twice. The
         /// capacity of the storage starts at this value and then doubles, so it is never a power of
@@ -92,7 +91,7 @@ pub(crate) struct Node {
     writes: StorageWrites,
     /// Writes for the storage thread, oldest first.
     appends: VecDeque<AppendWork>,
-    /// Entries for the thread of the state machine, oldest first.
+    /// Entries for the state machine thread, oldest first.
     applies: VecDeque<ApplyWork>,
 }
 
@@ -156,7 +155,7 @@ impl Node {
         }
     }
 
-    /// Completes the oldest write of the storage thread. Returns the number of entries written, or
+    /// Completes the storage thread's oldest write. Returns the number of entries written, or
     /// `None` if there was no write.
     pub(crate) fn append_next(&mut self, outbox: &mut Vec<Message>) -> Option<usize> {
         let work = self.appends.pop_front()?;
@@ -169,8 +168,7 @@ impl Node {
         Some(entries)
     }
 
-    /// Applies the oldest entries in the queue of the state machine. Returns `false` if there were
-    /// none.
+    /// Applies the oldest entries in the state machine's queue. Returns `false` if there were none.
     pub(crate) fn apply_next(&mut self) -> bool {
         let Some(work) = self.applies.pop_front() else {
             return false;

@@ -1,4 +1,4 @@
-//! A storage that counts how often it is used.
+//! A `Storage` implementation that counts calls and entries read.
 
 use std::cell::Cell;
 use std::convert::Infallible;
@@ -10,7 +10,7 @@ use raft_kernel::{Entries, Index, InitialState, MemoryStorage, Snapshot, Storage
 
 type Answer<T> = Result<T, raft_kernel::StorageError<Infallible>>;
 
-/// The usage of a storage.
+/// Storage usage counters.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Tally {
     /// The number of calls to any method of [`Storage`].

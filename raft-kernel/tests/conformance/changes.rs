@@ -1,4 +1,4 @@
-//! The syntax of configuration changes in scripts. Two test programs include this file, and import
+//! The syntax of configuration changes in scripts. Two test binaries include this file, and import
 //! [`Change`] in different ways.
 
 use super::Change;

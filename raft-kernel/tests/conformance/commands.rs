@@ -90,7 +90,7 @@ impl Environment {
         }
     }
 
-    /// Calls the engine of the first node in the arguments.
+    /// Runs `call` on the node that the first argument names.
     fn on_first(
         &mut self,
         case: &Case,
@@ -304,7 +304,7 @@ impl Environment {
         Ok(())
     }
 
-    /// Sends a snapshot without using the engine.
+    /// Sends a snapshot, bypassing the engine.
     fn send_snapshot(&mut self, case: &Case) -> Done {
         let (from, to) = first_two(case)?;
         let node = self.node(from)?;
@@ -374,7 +374,7 @@ fn number(text: &str) -> Result<u64, String> {
     text.parse().map_err(|_| format!("{text} is not a number"))
 }
 
-/// Parses an argument without a value as a number.
+/// Parses a positional argument as a number.
 fn bare(arg: Option<&Arg>) -> Result<u64, String> {
     number(arg.map_or("", |arg| arg.key.as_str()))
 }

@@ -4,7 +4,7 @@ use raft_kernel::{AppendMessages, Config, InflightLimit, ReadMode, StorageWrites
 
 use super::script::Case;
 
-/// Returns etcd's default settings with the changes from the script. The caller sets the id.
+/// Returns etcd's default settings with the script's overrides. The caller sets the id.
 pub(crate) fn configuration(case: &Case) -> Result<Config, String> {
     let flag = |key: &str| case.parsed::<bool>(key).map(|it| it.unwrap_or(false));
     let bytes = |key: &str| case.parsed::<u64>(key);

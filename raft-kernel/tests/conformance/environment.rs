@@ -1,5 +1,5 @@
 //! The environment of a script: its nodes, a queue of all messages between them, and the operations
-//! that move work forward.
+//! that drive them.
 
 use raft_kernel::{AppendAck, AppendWork, ApplyAck, Error, Message, NodeId, StorageWrites};
 
@@ -105,7 +105,7 @@ impl Environment {
         }
     }
 
-    /// Prints the events inside the nodes since the last call.
+    /// Prints the events that the nodes have logged since the last call.
     pub(crate) fn print_journal(&mut self) {
         let lines = self.journal.take();
         if self.always_prints_changes || self.level <= LogLevel::Info {
@@ -137,7 +137,8 @@ impl Environment {
         result
     }
 
-    /// Takes a `Ready` of the node. Processes it, or passes its work to the node's threads.
+    /// Takes a `Ready` from the node, and either processes it or passes its work to the node's
+    /// threads.
     pub(crate) fn process_ready(&mut self, at: usize) -> Result<(), String> {
         let node = &mut self.nodes[at];
         let id = node.id();
@@ -183,8 +184,8 @@ impl Environment {
         Ok(())
     }
 
-    /// Performs the first write in the queue of the node's append thread. Its responses are added
-    /// to the messages, in the order in which the engine created them.
+    /// Performs the oldest write queued for the node's append thread. Queues its responses in the
+    /// order in which the engine created them.
     pub(crate) fn process_append(&mut self, at: usize) -> Result<(), String> {
         let node = &mut self.nodes[at];
         let id = node.id();
@@ -229,7 +230,7 @@ impl Environment {
         Ok(())
     }
 
-    /// Applies the first entries in the queue of the node's apply thread.
+    /// Applies the oldest batch of entries queued for the node's apply thread.
     pub(crate) fn process_apply(&mut self, at: usize) -> Result<(), String> {
         let node = &mut self.nodes[at];
         let id = node.id();

@@ -1,4 +1,4 @@
-//! The commands on the page of chapter 15 that need `etcdctl`.
+//! Tests the `etcdctl` commands in chapter 15.
 
 use std::io::{BufRead, BufReader};
 use std::path::Path;
@@ -27,8 +27,7 @@ fn etcdctl_prints_what_the_page_shows() {
     assert!(count > 0, "the page has no such command");
 }
 
-/// Returns the first `lines` lines of the output. Some commands continue to print after these
-/// lines.
+/// Returns the first `lines` lines of the output. Some commands keep printing after that.
 fn run(etcdctl: &Path, endpoint: &str, arguments: &str, lines: usize) -> Vec<String> {
     let mut command = Command::new(etcdctl);
     command
@@ -41,7 +40,7 @@ fn run(etcdctl: &Path, endpoint: &str, arguments: &str, lines: usize) -> Vec<Str
     let (read, printed) = mpsc::channel();
     std::thread::spawn(move || {
         let output = BufReader::new(output).lines().take(lines);
-        // Without a receiver, the test has failed already.
+        // If the receiver is gone, the test has already failed.
         let _ = read.send(output.collect::<Result<Vec<_>, _>>());
     });
     let printed = printed.recv_timeout(TIMEOUT);

@@ -1,4 +1,4 @@
-//! The page "Moving to etcd and back": copies the keys while clients use them.
+//! Tests the page "Moving to etcd and back" by copying keys while clients use them.
 
 use std::net::TcpListener;
 use std::path::Path;
@@ -38,7 +38,7 @@ impl Endpoint<'_> {
         self.run("get --from-key a")
     }
 
-    /// Copies everything to another server, as the page describes it.
+    /// Copies everything to another server, as the page describes.
     fn copy_to(&self, other: &Endpoint) {
         let mut mirror = self.command(&format!("make-mirror {}", other.address));
         let mirror = Running::start(mirror.stdout(Stdio::null()));
@@ -60,7 +60,7 @@ impl Endpoint<'_> {
     }
 }
 
-/// Starts etcd with the data in `directory`. Returns its address for clients.
+/// Starts etcd with its data in `directory`. Returns the process and its client address.
 fn start_etcd(program: &Path, directory: &Path) -> (Running, String) {
     let listeners = [(); 2].map(|()| TcpListener::bind("127.0.0.1:0").expect("a free port"));
     let [clients, peers] =

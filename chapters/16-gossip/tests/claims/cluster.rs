@@ -23,7 +23,7 @@ struct Cluster {
 }
 
 impl Cluster {
-    /// Starts one member in each of these zones. Their ids count from 1.
+    /// Starts one member in each of these zones. Ids start at 1.
     async fn new(zones: &str, options: &'static str) -> Self {
         let root = tempfile::tempdir().expect("there is a temporary directory");
         let mut cluster = Cluster {
@@ -151,7 +151,7 @@ async fn a_voter_that_answers_the_leader_is_kept_whatever_gossip_says() {
     cluster.start(5, 'a').await;
     let mute = cluster.take(3);
     mute.gossip.stop().await;
-    // Member 5 really stops, and shows when enough time has passed.
+    // Member 5 really does stop, so its time away tells us when we have waited long enough.
     cluster.take(5).stop().await;
     let long = Some(Health::Away(Duration::from_secs(2)));
     let report = cluster.until(|report| health(report, 5) > long).await;
@@ -213,7 +213,7 @@ async fn members_that_all_restart_at_new_addresses_find_each_other() {
     while let Some(store) = cluster.stores.pop() {
         store.stop().await;
     }
-    // The file does not exist yet, so the search at the start finds nothing.
+    // The file does not exist yet, so discovery at startup finds nothing.
     let file = cluster.root.path().join("nodes");
     let source = format!("file:{}", file.display());
     let args = Args::parse_from(["test", "--gossip-period", "50ms", "--discover", &source]);

@@ -1,4 +1,4 @@
-//! How the leader judges a member.
+//! How the leader assesses a member's health.
 
 use std::time::Duration;
 

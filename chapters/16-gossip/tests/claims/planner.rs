@@ -1,4 +1,4 @@
-//! The rules of repair, for random clusters. Member 1 is the leader.
+//! Tests the repair rules on random clusters. Member 1 is the leader.
 
 use std::collections::BTreeSet;
 use std::time::Duration;

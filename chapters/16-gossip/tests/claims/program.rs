@@ -9,10 +9,10 @@ use tempfile::TempDir;
 
 use crate::eventually;
 
-/// A directory with two keys, in which commands run.
+/// A working directory for commands, with two gossip keys.
 struct Site(TempDir);
 
-/// A process that is killed when this is dropped.
+/// A process that is killed on drop.
 struct Process(Child);
 
 impl Drop for Process {
@@ -21,7 +21,7 @@ impl Drop for Process {
     }
 }
 
-/// A free address whose port is below those that the system assigns, so that it stays free.
+/// Returns a free address. Its port is below the ephemeral range, so it stays free.
 pub(crate) fn free_address() -> String {
     static NEXT: AtomicU32 = AtomicU32::new(0);
     loop {
@@ -122,7 +122,8 @@ async fn there_is_one_cluster_even_if_its_founder_loses_its_disk() {
         "{inits:?}"
     );
     site.logs("a", "becomes a voter").await;
-    // The joint configuration needs the founder. A node that knows a later member has left it.
+    // The joint configuration needs the founder. Once a node knows about a member that joined
+    // later, it has left that configuration.
     let spare = site.start("spare", &free_address());
     for address in [&b, &c] {
         site.shows(&format!("{address} --local"), "\n4 ").await;

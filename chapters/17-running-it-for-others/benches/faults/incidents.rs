@@ -1,5 +1,5 @@
-//! Records the five numbers to watch while four things go wrong, one after the other. Also prints
-//! the trace of a slow request to standard error.
+//! Records the five key metrics during four consecutive incidents. Also prints the trace of a slow
+//! request to standard error.
 
 use std::process::{Child, Command};
 use std::time::Duration;
@@ -92,7 +92,7 @@ fn compact(member: &Member, metrics: &str) {
     });
 }
 
-/// Delays each sync of the member's log by 150 ms, until the returned process ends.
+/// Delays each sync of the member's log by 150 ms, until the returned process exits.
 fn slow_down_disk(member: &Member) -> Child {
     let mut threads = std::fs::read_dir(format!("/proc/{}/task", member.pid()))
         .unwrap()

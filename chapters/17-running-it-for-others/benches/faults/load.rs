@@ -29,14 +29,14 @@ const PACE: Duration = Duration::from_millis(100);
 /// How long a client waits for an operation.
 const TIMEOUT: Duration = Duration::from_secs(3);
 
-/// The numbers of operations so far.
+/// Operation counts so far.
 #[derive(Default)]
 pub(crate) struct Counts {
     pub(crate) succeeded: AtomicU64,
     pub(crate) failed: AtomicU64,
 }
 
-/// Starts the clients. A client ends only if it finds that an acknowledged write is lost.
+/// Starts the clients. A client stops only if it detects that an acknowledged write was lost.
 pub(crate) fn start(members: &[Member]) -> (JoinSet<()>, Arc<Counts>) {
     let channels: Vec<_> = members.iter().map(Member::channel).collect();
     let counts = Arc::default();
@@ -81,7 +81,7 @@ impl Client {
     async fn operate(&mut self, channel: Channel) -> tonic::Result<()> {
         let number = self.random.random_range(0..KEYS);
         let key = format!("{}/{number}", self.id);
-        // A key that is used once must not leave anything behind.
+        // Single-use keys check that the server leaks nothing per key.
         let mut unique = put(&format!("once/{}", self.random.random::<u64>()), "value");
         let mut kv = KvClient::new(channel.clone());
         match self.random.random_range(0..100) {
@@ -116,7 +116,8 @@ impl Client {
                     ..Default::default()
                 };
                 let request_union = Some(RequestUnion::CreateRequest(create));
-                // The requests must end. Otherwise, dropping `events` would leave the stream open.
+                // The request stream must end. Otherwise, dropping `events` would leave the stream
+                // open.
                 let requests = once(pb::WatchRequest { request_union });
                 let mut events = WatchClient::new(channel)
                     .watch(requests)

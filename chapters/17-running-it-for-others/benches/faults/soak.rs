@@ -1,4 +1,4 @@
-//! A long run with a fault in every minute. Fails if the resources of a member keep growing.
+//! A soak test that injects a fault every minute. Fails if a member's resource usage keeps growing.
 //!
 //! The measured member is never restarted, because that would hide a leak. Its pauses are short for
 //! the same reason: a long one closes its connections, and frees whatever they have accumulated.
@@ -20,7 +20,7 @@ const METRICS: [(&str, f64); 3] = [
     ("raft_kv_data_bytes", MIB),
 ];
 
-/// By what factor the peak in the last third of the run may exceed the peak before it.
+/// The maximum ratio of the peak in the last third of the run to the peak before it.
 const GROWTH: f64 = 1.15;
 
 pub(crate) async fn run(minutes: u32) {
@@ -107,7 +107,7 @@ async fn assert_same_data(members: &[Member]) {
     let revision = members[0].put("end", "").await;
     let mut hashes = Vec::new();
     for member in members {
-        // After a write of its own, a member has applied `revision` too.
+        // Once a member has served a later write, it has also applied `revision`.
         member.put("end", "").await;
         let answer = MaintenanceClient::new(member.channel())
             .hash_kv(HashKvRequest { revision })

@@ -1,4 +1,4 @@
-//! Who can connect, and what the log says about the others.
+//! Who can connect, and how refused connections are logged.
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
@@ -34,8 +34,8 @@ fn with_bad_certificates() -> Sandbox {
     sandbox
 }
 
-/// Sends an HTTP request with the certificate in `directory`, which [`Credentials`] might not load.
-/// Returns whether anything came back.
+/// Sends an HTTP request with the certificate in `directory`, even one that [`Credentials`] would
+/// reject. Returns whether there was any response.
 async fn gets_an_answer(sandbox: &Sandbox, address: &str, directory: Option<&str>) -> bool {
     let mut roots = RootCertStore::empty();
     roots
@@ -151,7 +151,7 @@ async fn only_a_member_with_a_valid_certificate_can_join() {
         2,
         "{list}"
     );
-    // This is larger than the buffers of TLS and of the socket.
+    // This is larger than the TLS and socket buffers.
     second.put("large", &"x".repeat(1 << 20)).await;
     assert_eq!(member.all_at(0).await.unwrap().kvs[0].value.len(), 1 << 20);
 }
@@ -316,7 +316,7 @@ async fn secrets_appear_neither_in_the_log_nor_in_the_metrics() {
         .insert("token", token.parse().unwrap());
     KvClient::new(member.channel()).put(request).await.unwrap();
     member.logged("slow request").await;
-    // An operator has damaged the key, and has saved it as the certificate.
+    // Simulate an operator who corrupts the key and saves it as the certificate.
     let key = fs::read_to_string(sandbox.path("certs/localhost/tls.key")).unwrap();
     fs::write(
         sandbox.path("certs/localhost/tls.crt"),

@@ -1,4 +1,4 @@
-//! Backups, and what is left after the loss of a majority.
+//! Backups, and what can be recovered after losing a majority.
 
 use std::fs;
 
@@ -110,7 +110,7 @@ async fn a_damaged_backup_is_refused_and_nothing_is_overwritten() {
 #[tokio::test]
 async fn salvage_keeps_what_the_survivor_has_and_loses_the_rest() {
     let sandbox = Sandbox::new();
-    // So some keys are in the saved state, and the others only in the log.
+    // With this setting, some keys are in the saved state and the rest are only in the log.
     let [mut a, mut b, mut c] = sandbox.cluster("--snapshot-count 7").await;
     for number in 0..10 {
         c.put(&format!("key {number}"), "").await;

@@ -33,7 +33,7 @@ pub(crate) async fn until<T>(what: &str, mut check: impl AsyncFnMut() -> Option<
     }
 }
 
-/// A temporary working directory, with an authority in `certs`.
+/// A temporary working directory, with a certificate authority in `certs`.
 pub(crate) struct Sandbox(TempDir);
 
 impl Sandbox {
@@ -47,7 +47,7 @@ impl Sandbox {
         self.0.path().join(name)
     }
 
-    /// Runs the program to its end, and returns its output or its error message.
+    /// Runs the program to completion, and returns its output or its error message.
     pub(crate) fn run(&self, arguments: &str) -> Result<String, String> {
         let mut command = Command::new(PROGRAM);
         output(
@@ -57,7 +57,7 @@ impl Sandbox {
         )
     }
 
-    /// Connects with the certificate in this directory.
+    /// Returns a connector that uses the certificate in `directory`.
     pub(crate) fn connections(&self, directory: &str) -> Connections {
         let files = Files::in_directory(&self.path(directory));
         Connections::new(Credentials::load(files, Port::Client).unwrap())
@@ -65,8 +65,8 @@ impl Sandbox {
 
     /// Prepares a member without TLS. Its data is in `NAME.etcd`.
     pub(crate) fn plain(&self, name: &str, options: &str) -> Member {
-        // A restarted member needs the same ports. So they are outside the range that the system
-        // assigns, and the first of four stays open to keep other tests away.
+        // A restarted member needs the same ports, so pick a block of four outside the ephemeral
+        // range. The first port stays bound, which reserves the block against other tests.
         let bind = |port: u16| TcpListener::bind(("127.0.0.1", port)).ok();
         let mut blocks = std::iter::repeat_with(|| 24_000 + 4 * (getrandom::u32().unwrap() % 1500));
         let reserved = blocks.find_map(|first| {
@@ -107,7 +107,7 @@ impl Sandbox {
         member
     }
 
-    /// Starts three members with TLS and gossip, and waits until all of them vote.
+    /// Starts three members with TLS and gossip, and waits until all of them are voters.
     pub(crate) async fn discovering_cluster(&self, options: &str) -> [Member; 3] {
         let options = format!("{options} --discover file:peers");
         let mut members = ["a", "b", "c"].map(|name| self.secure(name, &options));
@@ -140,7 +140,7 @@ impl Sandbox {
     }
 }
 
-/// Runs a command to its end, and returns its output or its error message.
+/// Runs a command to completion, and returns its output or its error message.
 pub(crate) fn output(command: &mut Command) -> Result<String, String> {
     let output = command.output().map_err(|error| error.to_string())?;
     if output.status.success() {
@@ -214,7 +214,7 @@ impl Member {
         fs::read_to_string(&self.log).unwrap_or_default()
     }
 
-    /// Waits for a complete line of the log that contains `text`, and returns it.
+    /// Waits for a complete log line that contains `text`, and returns it.
     pub(crate) async fn logged(&self, text: &str) -> String {
         let is_wanted = |line: &&str| line.contains(text) && line.ends_with('\n');
         until(text, async || {
@@ -252,7 +252,7 @@ impl Member {
         Ok(KvClient::new(self.channel()).range(all).await?.into_inner())
     }
 
-    /// Returns the status and the text of a page on the metrics port.
+    /// Returns the status code and body of a page on the metrics port.
     pub(crate) async fn probe(&self, path: &str) -> io::Result<(u16, String)> {
         http(
             &Connections::default(),

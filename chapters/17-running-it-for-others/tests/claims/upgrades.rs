@@ -1,7 +1,7 @@
-//! Replaces the program of one member at a time, while `etcdctl` writes.
+//! A rolling upgrade and rollback while `etcdctl` writes.
 //!
-//! `PREVIOUS_RELEASE` names the old program, which `.ci/previous-release` builds. Without it, the
-//! old program is this one, so the test covers only the restarts.
+//! `PREVIOUS_RELEASE` is the path of the old binary, which `.ci/previous-release` builds. If it is
+//! unset, the current binary is used instead, so the test covers only the restarts.
 
 use std::path::PathBuf;
 use std::process::Command;
@@ -63,7 +63,8 @@ async fn an_upgrade_and_a_rollback_refuse_no_write() {
     }
     drop(results);
 
-    // This version restores a backup of the old one, and an old member gets a snapshot from it.
+    // The new version restores a backup from the old version, then sends a snapshot to a member
+    // that runs the old version.
     std::fs::write(sandbox.path("backup"), snapshot(&members[0]).await).unwrap();
     sandbox.run("restore backup --data-dir new.etcd").unwrap();
     let mut restored = sandbox.plain("new", "");
