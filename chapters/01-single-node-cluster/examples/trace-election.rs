@@ -47,8 +47,8 @@ fn no_command(bytes: &[u8]) -> String {
     format!("command {bytes:?}")
 }
 
-/// Runs the loop until there is nothing left to do. Records the node's state after each turn,
-/// because the node becomes leader in `advance`, the last step of a turn.
+/// Runs the loop until it is idle. Records the node's state after each turn, because the node
+/// becomes leader in `advance`, the last step of a turn.
 fn settle(
     raft: &mut RawNode<MemoryStorage>,
     storage: &MemoryStorage,
@@ -63,7 +63,7 @@ fn settle(
     Ok(())
 }
 
-/// Records the changes in the node's state since the last record.
+/// Records any changes in the node's state since the last call.
 fn record_state(
     raft: &RawNode<MemoryStorage>,
     storage: &MemoryStorage,

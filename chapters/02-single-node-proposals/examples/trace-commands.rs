@@ -67,7 +67,7 @@ fn describe_command(bytes: &[u8]) -> String {
     format!("command {}", numbers.join(" "))
 }
 
-/// Records the changes in the node's state since the last record.
+/// Records any changes in the node's state since the last call.
 fn record_state(
     raft: &RawNode<MemoryStorage>,
     storage: &MemoryStorage,

@@ -1,5 +1,5 @@
-//! Writes the trace behind the diagram of chapter 6, in which a node joins. The first snapshot sent
-//! to the node is lost, so the leader sends another.
+//! Writes the trace behind chapter 6's diagram, in which a node joins. The first snapshot sent to
+//! the node is lost, so the leader sends another.
 
 #[path = "../../05-two-node-cluster/examples/traced_cluster/mod.rs"]
 mod traced_cluster;

@@ -14,7 +14,7 @@ use ch08_running_cluster::{Property, Setting, broken};
 
 const COMMAND: &str = "cargo run --release -p ch08-running-cluster --example seeds-that-see";
 
-/// The maximum number of seeds. With this number, each row takes about an hour.
+/// The maximum number of seeds. At this limit, each row takes about an hour.
 const MOST_SEEDS: u64 = 1_000_000;
 
 enum Request {
@@ -60,7 +60,7 @@ fn count(seeds: u64, engine: Option<&str>, out: &mut dyn Write) -> Result<()> {
         Some(name) => ("the engine", vec![(name, run::<Paced<Sum>> as Run)]),
         None => ("defect of each node", broken::ALL.to_vec()),
     };
-    // Panics are counted like other failures, so their messages are not printed.
+    // Panics are counted like any other failure, so suppress their messages.
     panic::set_hook(Box::new(|_| {}));
     let mut rows = Vec::new();
     for (place, (what, run)) in (1..).zip(&clusters) {

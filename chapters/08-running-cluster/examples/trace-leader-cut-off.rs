@@ -1,7 +1,7 @@
-//! Writes the trace of the part of a run where a leader is cut off and replaced. The diagram of
-//! chapter 8 is drawn from this trace.
+//! Writes the trace behind chapter 8's diagram: the part of a run in which a leader is cut off and
+//! replaced.
 //!
-//! Tracing only reads the state of the nodes, so the run is the same as without a trace.
+//! Tracing only reads the nodes' state, so it does not affect the run.
 
 use std::collections::BTreeMap;
 use std::io::Write;
@@ -15,7 +15,7 @@ use ch08_running_cluster::{Chance, Event, Fate, News, Setting, Simulated, Simula
 use raft_kernel::{Message, Storage};
 use trace::Writer;
 
-/// The part of the run that is in the trace.
+/// The time window that the trace covers.
 const FROM: Time = Time(3_350);
 const UNTIL: Time = Time(5_592);
 
@@ -61,7 +61,7 @@ fn tell(out: &mut dyn Write) -> Result<()> {
 
 type Run = Simulation<Paced<Sum>>;
 
-/// Whether the next event is before this moment.
+/// Whether the next event occurs before `moment`.
 fn happens_before(moment: Time, simulation: &Run) -> bool {
     let next = simulation.queue().iter().next();
     next.is_some_and(|(time, ..)| time < moment)
@@ -78,17 +78,16 @@ fn number(command: &[u8]) -> String {
 
 struct Traced<W> {
     trace: Writer<W>,
-    /// The time at which each message in flight was sent. The key is the position of its event in
-    /// the queue.
+    /// The send time of each in-flight message, keyed by the position of its event in the queue.
     sent: BTreeMap<(Time, u64), Time>,
 }
 
-/// A message that arrived, with the time when it was sent.
+/// A delivered message and its send time.
 type Arrival = Option<(Time, Message)>;
 
 impl<W: Write> Traced<W> {
-    /// Handles the next event. If it is the arrival of a message, returns the message and the time
-    /// at which it was sent.
+    /// Handles the next event. If the event is a message arrival, returns the message and its send
+    /// time.
     fn step(&mut self, simulation: &mut Run) -> Result<Arrival> {
         let next = simulation.queue().iter().next();
         let arrival = next.and_then(|(time, place, event)| match event {
@@ -112,8 +111,7 @@ impl<W: Write> Traced<W> {
         }
     }
 
-    /// Writes a step: first its cause, then the changes in the nodes, then the messages that were
-    /// sent and lost.
+    /// Writes a step: first its cause, then the nodes' state changes, then any lost messages.
     fn write_step(&mut self, simulation: &mut Run, arrival: Arrival) -> Result<()> {
         self.trace.set_time(simulation.now().0);
         if let Some((sent, message)) = arrival {

@@ -1,5 +1,4 @@
-//! Writes the trace of one proposal in an asynchronous cluster. The diagram of chapter 9 is drawn
-//! from this trace.
+//! Writes the trace behind chapter 9's diagram: a single proposal in an asynchronous cluster.
 //!
 //! In each step, one thing happens: a client proposes, a message arrives, a disk finishes a write,
 //! or a state machine applies an entry.
@@ -18,7 +17,7 @@ use trace::Writer;
 
 const SEED: u64 = 7;
 
-/// The nodes never apply this many entries, so they take no snapshots.
+/// A snapshot interval that is never reached, so the nodes take no snapshots.
 const NEVER: u64 = u64::MAX;
 
 fn main() -> ExitCode {
@@ -93,7 +92,7 @@ impl<W: Write> Traced<W> {
         self.trace.set_time(self.step);
     }
 
-    /// Records that these messages are in flight, together with those that the loops have sent.
+    /// Marks `messages` as in flight, along with any that the nodes' loops have sent.
     fn sent(&mut self, messages: Vec<Message>) -> Result<()> {
         let loops = self.cluster.sent()?;
         let all = messages.into_iter().chain(loops);

@@ -1,5 +1,4 @@
-//! Writes the trace of a proposal that a follower forwards to its leader. The diagram of chapter 10
-//! is drawn from it.
+//! Writes the trace behind chapter 10's diagram: a follower forwards a proposal to its leader.
 
 mod traced;
 

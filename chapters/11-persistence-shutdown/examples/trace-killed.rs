@@ -1,5 +1,5 @@
-//! Writes the trace of a node that is killed and restarts from its file. The diagram of chapter 11
-//! is drawn from this trace. The nodes write real files.
+//! Writes the trace behind chapter 11's diagram: a node is killed and restarts from its file. The
+//! nodes write real files.
 
 #[path = "../../10-separate-processes/examples/traced/mod.rs"]
 mod traced;

@@ -1,11 +1,10 @@
-//! Tests that the programs of several chapters must pass. Each of these chapters includes this
-//! file.
+//! Tests shared by several chapters' programs. Each of those chapters includes this file.
 
 use std::process::{Command, Output};
 use std::sync::OnceLock;
 
-/// The number of characters that fit into a line of code on a page of the book. Readers would
-/// have to scroll sideways to read a longer one.
+/// The width of a code block in the book, in characters. Longer lines force readers to scroll
+/// sideways.
 const WIDTH: usize = 96;
 
 /// Defines the tests for the program at this path.

@@ -14,7 +14,7 @@ use std::convert::Infallible;
 use ch03_detour_memory_storage::{Answer, Case, Place, State, case};
 use raft_kernel::StorageError;
 
-/// Writes a log as index/term pairs: `3/1 | 4/1 5/2` means dummy entry 3 of term 1, followed by
+/// Formats a log as index/term pairs: `3/1 | 4/1 5/2` means dummy entry 3 of term 1, followed by
 /// entries 4 and 5.
 fn log(state: &State) -> String {
     let short = |place: &Place| format!("{}/{}", place.index, place.term);

@@ -20,7 +20,7 @@ fn payload() -> impl Strategy<Value = Payload> {
     ]
 }
 
-/// Up to five consecutive entries. Now and then, one of them has a wrong index.
+/// Up to five consecutive entries. Occasionally one of them has the wrong index.
 fn entries() -> impl Strategy<Value = Vec<Entry>> {
     let places = prop::collection::vec((1..5_u64, payload()), 0..6);
     let misfit = prop::option::weighted(0.05, (any::<prop::sample::Index>(), INDEXES));
@@ -76,8 +76,8 @@ fn read_all(state: &State) -> Operation {
     }
 }
 
-/// The seed of this run: from `PROPTEST_RNG_SEED`, or else random. A failure prints the command
-/// that repeats the run.
+/// The seed for this run: `PROPTEST_RNG_SEED` if set, otherwise random. A failure prints the
+/// command that replays the run.
 static SEED: LazyLock<u64> = LazyLock::new(|| match ProptestConfig::default().rng_seed {
     RngSeed::Fixed(seed) => seed,
     RngSeed::Random => RandomState::new().hash_one("a new seed"),

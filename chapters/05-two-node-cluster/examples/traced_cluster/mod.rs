@@ -22,7 +22,7 @@ pub(crate) struct TracedCluster<N, W> {
     sent: VecDeque<(u64, Fate)>,
     /// Selects the message to drop. Only the first match is dropped.
     pub(crate) loses: Option<fn(&Message) -> bool>,
-    /// The latest proposal, until it is answered.
+    /// The latest proposal, if it is still unanswered.
     unanswered: Option<(NodeId, Ticket)>,
 }
 
@@ -46,7 +46,6 @@ impl<N: Replica<Command = u8>, W: Write> TracedCluster<N, W> {
         }
     }
 
-    /// Begins the next step.
     pub(crate) fn next_step(&mut self) {
         self.step += 1;
         self.trace.set_time(self.step);
@@ -60,7 +59,7 @@ impl<N: Replica<Command = u8>, W: Write> TracedCluster<N, W> {
         self.record_state(id)
     }
 
-    /// Records the changes in a node's state since the last record.
+    /// Records any changes in a node's state since the last call.
     pub(crate) fn record_state(&mut self, id: NodeId) -> Result<()> {
         let node = self.cluster.node(id);
         let storage = (self.storage)(node);
@@ -99,8 +98,8 @@ impl<N: Replica<Command = u8>, W: Write> TracedCluster<N, W> {
         Ok(())
     }
 
-    /// Runs the loops of all nodes after an input to node `id`. Records this node's new state, the
-    /// answer to a proposal, and lost messages.
+    /// Runs every node's loop after node `id` receives an input. Records that node's new state, any
+    /// answer to the latest proposal, and any lost messages.
     pub(crate) fn turn(&mut self, id: NodeId) -> Result<()> {
         self.cluster.turn()?;
         self.record_state(id)?;

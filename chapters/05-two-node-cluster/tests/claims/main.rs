@@ -60,7 +60,7 @@ fn settle(cluster: &mut ByHand<Node>) {
     cluster.settle(|_| Ok(())).expect("no node fails");
 }
 
-/// Sends one tick to each of these nodes in turn, and delivers all messages after each tick.
+/// Ticks each of these nodes in turn, and delivers all messages after each tick.
 fn tick(cluster: &mut ByHand<Node>, ids: &[NodeId]) {
     for id in ids {
         cluster.tick(*id).expect("no node fails");

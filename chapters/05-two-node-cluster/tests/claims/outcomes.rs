@@ -93,8 +93,8 @@ fn an_impossible_change_is_refused_and_stops_no_node() {
     applied(&ticket);
 }
 
-/// This takes three voters. With two, the other node cannot be elected without the old leader's
-/// vote, so the entry is never replaced.
+/// This scenario needs three voters. With two, the other node cannot be elected without the old
+/// leader's vote, so the entry is never replaced.
 #[test]
 fn an_entry_that_another_leader_replaces_is_reported() {
     let mut cluster = two_nodes();

@@ -16,7 +16,7 @@ struct Witness {
     on_the_way: VecDeque<Message>,
     /// Whether all messages are lost.
     is_down: bool,
-    /// The number of checked messages by name.
+    /// The number of messages checked, by message type.
     seen: BTreeMap<&'static str, usize>,
 }
 
@@ -37,7 +37,7 @@ impl Witness {
         let stored = storage.hard_state();
         let is_stored = |index, term| storage.term(index).is_ok_and(|stored| stored == term);
         let holds = match &message.body {
-            // A vote is stored, whether it is for another node or for the sender itself.
+            // A vote must be stored first, whether it is for another node or for the sender itself.
             MessageBody::RequestVoteResponse(VoteOutcome::Granted) => {
                 (stored.term, stored.vote) == (message.term, Some(message.to))
             }

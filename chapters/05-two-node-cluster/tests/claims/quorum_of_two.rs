@@ -1,4 +1,4 @@
-//! With two voters, both of them are needed for a majority.
+//! With two voters, a majority requires both.
 
 use ch05_two_node_cluster::{Node, Outcome, Replica};
 use raft_kernel::{Change, DropReason, Role};

@@ -164,14 +164,14 @@ fn a_node_that_is_stopped_and_started_again_catches_up() {
     assert_eq!(stop(two).machine().commands(), [40]);
 }
 
-/// Extra handles to a thread's resources. They show whether the thread still exists.
+/// Extra handles to a thread's resources, used to check whether the thread is still alive.
 struct Witness {
     token: Arc<()>,
     requests: Receiver<ch05_two_node_cluster::Request<Node>>,
     inbox: Receiver<Message>,
 }
 
-/// Starts a thread that hands out a [`Witness`] and then waits for the signal to stop.
+/// Starts a thread that hands out a [`Witness`] and then waits for the stop signal.
 fn witnessed(id: NodeId, network: &Network, clock: &Clock) -> (Member<Node>, Witness) {
     let (sender, witness) = bounded(1);
     let node = Node::join(id, SEED).expect("a new node");

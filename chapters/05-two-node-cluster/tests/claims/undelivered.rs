@@ -86,7 +86,7 @@ fn an_unreachable_learner_does_not_delay_the_majority() {
     assert_eq!(commands(&mut cluster, 2).len(), 23);
 }
 
-/// Two nodes that are connected by inboxes. The test takes the messages out.
+/// Two nodes connected by inboxes, which the test drains by hand.
 struct Connected {
     network: Network,
     nodes: [(Node, Receiver<Message>); 2],
@@ -99,7 +99,7 @@ impl Connected {
         Connected { network, nodes }
     }
 
-    /// Runs the loop of a node without reading its inbox.
+    /// Runs a node's loop without reading its inbox.
     fn turn(&mut self, id: NodeId) -> &mut Node {
         let (node, _) = &mut self.nodes[usize::from(id == 2)];
         turn(node, &mut self.network);

@@ -1,4 +1,4 @@
-//! A node without a state machine. Its reports about snapshots can be switched off.
+//! A node without a state machine. Its snapshot status reports can be turned off.
 
 use std::fmt;
 

@@ -1,4 +1,4 @@
-//! Snapshots whose bytes are invalid.
+//! Corrupted snapshots.
 
 use std::fmt;
 
@@ -11,7 +11,7 @@ use raft_kernel::{MemoryStorage, Message, MessageBody, Storage};
 use crate::nodes::{SEED, is_snapshot, join_2, leader_of, restart, settle_at, settle_up_to};
 
 /// A list whose snapshots begin with a marker. Without the marker, any bytes would be a valid list,
-/// so a node could not detect any damage.
+/// so a node could not detect corruption.
 #[derive(Default)]
 struct Marked(CommandList);
 

@@ -70,8 +70,7 @@ fn is_rejection(message: &Message) -> bool {
     matches!(outcome, AppendOutcome::Rejected { .. })
 }
 
-/// Delivers all messages. Then sends `ticks` ticks to node 1, and delivers all messages after each
-/// tick.
+/// Delivers all messages, then ticks node 1 `ticks` times, delivering all messages after each tick.
 fn run<N: Replica>(one: &mut N, two: &mut N, wire: &mut Wire, ticks: usize) -> Result<()> {
     for tick in 0..=ticks {
         if tick > 0 {
@@ -202,7 +201,7 @@ fn a_delayed_snapshot_is_not_sent_twice() -> Result<()> {
     Ok(())
 }
 
-/// A network that delivers nothing and tells the sender.
+/// A network on which every send fails with an error.
 struct Closed;
 
 impl Post for Closed {
@@ -223,7 +222,7 @@ fn after_a_failed_send_the_leader_probes_the_follower() -> Result<()> {
     Ok(())
 }
 
-/// Tries all 1024 combinations of lost messages among the first ten.
+/// Tries all 1024 ways of dropping a subset of the first ten messages.
 #[test]
 fn a_new_node_reaches_the_same_state_whichever_messages_are_lost() -> Result<()> {
     for lost in 0..1_u32 << 10 {

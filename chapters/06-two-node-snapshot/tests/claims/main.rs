@@ -1,8 +1,7 @@
 //! The claims of chapter 6.
 //!
-//! Nearly all of them depend on the order of messages. So the tests deliver the messages
-//! themselves, and every run is the same. Only the tests in `threads` and `story` run nodes in
-//! threads.
+//! Nearly all of them depend on message order, so the tests deliver messages by hand and are
+//! deterministic. Only the tests in `threads` and `story` run nodes in threads.
 
 #[path = "../../../01-single-node-cluster/tests/program/mod.rs"]
 mod program;

@@ -54,7 +54,7 @@ fn without_compaction_no_snapshot_is_sent() -> Result<()> {
     Ok(())
 }
 
-/// Checks the sender's storage at the moment when a message is sent.
+/// Checks the sender's storage at the moment a message is sent.
 struct Looking {
     storage: MemoryStorage,
     acceptances: usize,
@@ -122,7 +122,7 @@ impl Post for Answers {
     }
 }
 
-/// Delivers the snapshot to node 2 and checks that the node stays the same.
+/// Delivers the snapshot to node 2 and checks that its state is unchanged.
 fn changes_nothing(nodes: &mut Nodes, snapshot: &Message) -> Result<()> {
     let before = nodes.node(2).to_string();
     nodes.deliver(snapshot.clone())?;

@@ -40,7 +40,7 @@ pub(crate) fn leader_of<M: StateMachine<Command = u8>>(
     Ok(nodes)
 }
 
-/// Ticks node 1 until it leads.
+/// Ticks node 1 until it becomes leader.
 pub(crate) fn lead<N: Replica>(nodes: &mut ByHand<N>) -> Result<()> {
     for _ in 0..ENOUGH {
         nodes.tick(1)?;
@@ -118,7 +118,7 @@ pub(crate) fn propose<N: Replica<Command = u8>>(
     nodes.propose(id, Proposal::Command(command))
 }
 
-/// Stops a node and starts it again from its storage.
+/// Stops a node and restarts it from its storage.
 pub(crate) fn restart<M: StateMachine>(nodes: &mut ByHand<Node<M>>, id: NodeId) -> Result<()> {
     let stopped = nodes.remove(id).ok_or("no such node")?;
     nodes.add(Node::<M>::start(id, SEED, stopped.into_storage())?);
@@ -141,8 +141,7 @@ pub(crate) fn settle<N: Replica>(nodes: &mut ByHand<N>) -> Result<Vec<Message>> 
     Ok(delivered)
 }
 
-/// Delivers messages until the next one is of this kind. Returns that message without delivering
-/// it.
+/// Delivers messages until one matches `kind`, and returns that message undelivered.
 pub(crate) fn settle_up_to<N: Replica>(
     nodes: &mut ByHand<N>,
     kind: impl Fn(&Message) -> bool,
@@ -157,8 +156,8 @@ pub(crate) fn settle_up_to<N: Replica>(
     Err("no such message was sent".into())
 }
 
-/// Lets time pass and delivers all messages until `is_expected` holds for the state machines
-/// of nodes 1 and 2. Returns the messages.
+/// Ticks the nodes and delivers all messages until `is_expected` holds for the state machines of
+/// nodes 1 and 2. Returns the delivered messages.
 pub(crate) fn settle_at<M: StateMachine>(
     nodes: &mut ByHand<Node<M>>,
     is_expected: impl Fn(&M) -> bool,
@@ -180,7 +179,7 @@ pub(crate) fn settle_at<M: StateMachine>(
     Err(format!("after {ENOUGH} ticks the state is still wrong:\n{one}\n{two}").into())
 }
 
-/// Like [`settle_at`], for nodes that should hold this list of commands.
+/// Waits, using [`settle_at`], until both state machines hold exactly `commands`.
 pub(crate) fn settle_at_list(nodes: &mut Nodes, commands: &[u8]) -> Result<Vec<Message>> {
     let commands = commands.to_vec();
     settle_at(nodes, move |machine| machine.commands() == commands)
@@ -213,7 +212,7 @@ pub(crate) fn is_acceptance(message: &Message) -> bool {
     matches!(outcome, AppendOutcome::Accepted { .. })
 }
 
-/// The number of messages of this kind.
+/// The number of messages that match `kind`.
 pub(crate) fn count(messages: &[Message], kind: impl Fn(&Message) -> bool) -> usize {
     messages.iter().filter(|message| kind(message)).count()
 }

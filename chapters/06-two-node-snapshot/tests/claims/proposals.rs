@@ -61,7 +61,7 @@ fn compacted_up_to_9(nodes: &mut Nodes, leader: NodeId, commands: &[u8]) -> Resu
     Ok(())
 }
 
-/// Ends the partition, and checks that node 1 receives the leader's snapshot.
+/// Heals the partition, and checks that node 1 receives the leader's snapshot.
 fn heal(nodes: &mut Nodes, leader: NodeId) -> Result<()> {
     nodes.tick(leader)?;
     settle(nodes)?;

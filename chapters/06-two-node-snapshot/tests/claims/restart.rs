@@ -1,4 +1,4 @@
-//! Nodes that stop and start again from their storage.
+//! Nodes that stop and restart from their storage.
 
 use ch01_single_node_cluster::Result;
 use ch06_two_node_snapshot::Node;
@@ -50,7 +50,7 @@ fn a_restart_leads_to_the_same_state_wherever_the_snapshot_ends() -> Result<()> 
 enum Stop {
     /// It has received the message, but not handled the resulting `Ready`.
     BeforeTheTurn,
-    /// It has handled everything that the message caused.
+    /// It has handled every `Ready` that resulted from the message.
     AfterTheTurn,
 }
 

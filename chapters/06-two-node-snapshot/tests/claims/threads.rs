@@ -56,7 +56,7 @@ fn compact_until(done: &AtomicBool, node: &Running) -> Result<()> {
     Ok(())
 }
 
-/// Sets the flag when this value is dropped, which also happens if the thread panics.
+/// Sets the flag on drop, even if the thread panics.
 struct Done<'a>(&'a AtomicBool);
 
 impl Drop for Done<'_> {
@@ -92,7 +92,7 @@ fn compaction_at_any_moment_disturbs_neither_proposals_nor_a_joining_node() -> R
     Ok(())
 }
 
-/// Proposes the commands to node 1, and lets node 2 join after half of them.
+/// Proposes the commands to node 1, and adds node 2 halfway through.
 fn propose_and_join(one: &Running, two: &Running, commands: &[u8]) -> Result<()> {
     for (place, command) in commands.iter().enumerate() {
         if place == commands.len() / 2 {

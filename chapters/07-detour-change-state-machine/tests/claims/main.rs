@@ -1,4 +1,4 @@
-//! The claims of chapter 7, with a file for each subject.
+//! The claims of chapter 7, with one file per topic.
 
 #[path = "../../../01-single-node-cluster/tests/program/mod.rs"]
 mod program;

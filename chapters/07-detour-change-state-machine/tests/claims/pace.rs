@@ -1,4 +1,4 @@
-//! Each node compacts its log at its own pace, and discards applied entries only.
+//! Each node compacts its log at its own pace, and discards only applied entries.
 
 use std::collections::BTreeSet;
 
@@ -88,7 +88,7 @@ fn a_snapshot_from_the_leader_counts_as_the_nodes_last_snapshot() {
     assert_eq!(nodes.node(2).compacted(), sent + 5, "{}", nodes.node(2));
 }
 
-/// Makes node 3 miss twenty numbers, and returns how many snapshots it receives after that.
+/// Makes node 3 miss twenty commands, and returns how many snapshots it needs to catch up.
 fn snapshots_after_twenty_missed(pace: u64) -> usize {
     let mut nodes = leading(&[pace; 3], &Record::default());
     for number in 0..20 {
@@ -180,7 +180,7 @@ fn steps() -> impl Strategy<Value = Vec<Step>> {
     prop::collection::vec(step, 0..400)
 }
 
-/// Delivers all messages and lets time pass until every node has applied the whole log. Returns
+/// Ticks the nodes and delivers all messages until every node has applied the whole log. Returns
 /// whether that happened within 200 ticks.
 fn heal(nodes: &mut ByHand<Watched>) -> bool {
     for _ in 0..200 {
@@ -220,7 +220,7 @@ proptest! {
         for step in steps {
             match step {
                 Step::Propose(id) => {
-                    // All numbers are different.
+                    // Each proposal gets a unique number.
                     let number = (asked.len() as u64 + 1).wrapping_mul(0x9E37_79B9_7F4A_7C15);
                     let ticket = nodes.propose(id, Proposal::Command(number)).expect("an answer");
                     asked.push((number, ticket));

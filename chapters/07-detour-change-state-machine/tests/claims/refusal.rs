@@ -72,7 +72,7 @@ fn propose(nodes: &mut ByHand<Paced<Bytes>>, length: usize) -> Ticket {
 #[test]
 fn a_leader_drops_commands_while_too_many_bytes_are_uncommitted() {
     let mut nodes = two_nodes();
-    // Without messages, nothing is committed, so two commands reach the limit.
+    // No messages are delivered, so nothing is committed and two commands reach the limit.
     let fits = [(); 2].map(|()| propose(&mut nodes, LIMIT / 2));
     let refused = propose(&mut nodes, 1).outcome();
     let expected = Outcome::Dropped {

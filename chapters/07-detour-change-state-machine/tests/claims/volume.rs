@@ -14,12 +14,12 @@ use crate::watched::{Record, Watched, add_voter};
 
 const TICK: Duration = Duration::from_millis(1);
 
-/// The minimum number of proposals by each proposer.
+/// The minimum number of proposals per proposer.
 const NUMBERS: u64 = 1000;
 
 const PROPOSERS: u64 = 4;
 
-/// The counts of one proposer, or their sums over all proposers.
+/// Counters for one proposer, or totals across all proposers.
 #[derive(Clone, Copy, Debug, Default)]
 struct Counted {
     proposed: u64,
@@ -53,10 +53,10 @@ fn propose_random(
 }
 // ANCHOR_END: propose_random
 
-/// Runs several proposers and `meanwhile` at the same time. Returns what the proposers counted, and
-/// the result of `meanwhile`.
+/// Runs several proposers concurrently with `meanwhile`. Returns the proposers' totals and the
+/// result of `meanwhile`.
 fn in_volume<T>(members: &[&Member<Watched>], meanwhile: impl FnOnce() -> T) -> (Counted, T) {
-    /// Sets the flag when this value is dropped, which also happens after a panic.
+    /// Sets the flag on drop, even after a panic.
     struct SayWhenOver<'a>(&'a AtomicBool);
     impl Drop for SayWhenOver<'_> {
         fn drop(&mut self) {
@@ -102,7 +102,7 @@ fn states(members: &[&Member<Watched>]) -> String {
 }
 
 struct Cluster {
-    // Fields are dropped in this order, and the nodes must end before their clock.
+    // Fields are dropped in declaration order, and the nodes must stop before their clock.
     members: Vec<Member<Watched>>,
     network: Network,
     clock: Clock,

@@ -39,7 +39,7 @@ impl Record {
         record.get(&index).copied()
     }
 
-    /// Whether `number` was committed anywhere.
+    /// Whether `number` was committed at any index.
     pub(crate) fn contains(&self, number: u64) -> bool {
         let record = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         record.values().any(|recorded| *recorded == number)

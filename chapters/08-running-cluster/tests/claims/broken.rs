@@ -12,7 +12,7 @@ use ch08_running_cluster::runs::run;
 use ch08_running_cluster::{Failure, NODES, Property, Setting};
 use raft_kernel::{Entries, Message, Status};
 
-/// Runs up to `seeds` seeds until one finds the defect. The violated property must be one of
+/// Tries up to `seeds` seeds until one finds the defect. The violated property must be one of
 /// `properties`.
 fn found_by<D: Defect>(seeds: u64, properties: &[Property]) -> Failure {
     let mut outcomes = (0..seeds).map(|seed| run::<Broken<D>>(Setting::usual(seed)));
@@ -189,7 +189,7 @@ fn a_failure_report_has_the_property_all_nodes_and_the_replay_command() {
 }
 // ANCHOR_END: failure
 
-/// Runs the first seed in each row of the page's table: it must find the defect.
+/// Checks that the first seed listed in each row of the page's table finds that row's defect.
 #[test]
 fn the_first_seeds_in_the_pages_table_find_their_defects() {
     let table = include_str!("../../../../book/data/08-broken-nodes.csv");

@@ -1,5 +1,5 @@
-//! The claims of chapter 8, with a file for each subject. They share one test program because
-//! linking a program for each would take longer than running them.
+//! The claims of chapter 8, with one file per topic. They share one binary, because linking one per
+//! file would take longer than running the tests.
 
 #[path = "../../../01-single-node-cluster/tests/program/mod.rs"]
 mod program;

@@ -10,7 +10,7 @@ use raft_kernel::{
     VoteOutcome,
 };
 
-/// Three nodes that do whatever a test says, observed by the checker.
+/// Three scripted nodes, observed by the checker.
 struct Scene {
     safety: Safety,
     nodes: BTreeMap<NodeId, Actor>,
@@ -28,7 +28,7 @@ struct Actor {
 const NUMBERS: [u64; 4] = [10, 20, 30, 40];
 
 impl Scene {
-    /// A newly founded cluster: all nodes have applied the three founding entries of term 1.
+    /// A newly bootstrapped cluster: all nodes have applied the three bootstrap entries of term 1.
     fn new() -> Self {
         let mut scene = Scene {
             safety: Safety::default(),
@@ -75,7 +75,7 @@ impl Scene {
         self.safety.starts(id, &actor.storage, actor.total)
     }
 
-    /// Carries out a turn and shows it to the checker.
+    /// Executes a turn and reports it to the checker.
     fn turns(&mut self, id: NodeId, turn: &Turn) -> Verdict {
         let actor = self.actor(id);
         actor.storage.append(&turn.entries).expect("no gap");
@@ -89,7 +89,7 @@ impl Scene {
         self.shown(id, turn)
     }
 
-    /// Shows a turn to the checker without carrying it out.
+    /// Reports a turn to the checker without executing it.
     fn shown(&mut self, id: NodeId, turn: &Turn) -> Verdict {
         let actor = self.actor(id).clone();
         let status = status(id, &actor);
@@ -189,7 +189,7 @@ fn command(entry: &Entry) -> u64 {
     bytes.map_or(0, |bytes| u64::from_le_bytes(bytes.expect("eight bytes")))
 }
 
-/// The verdict must be a violation of this property, with this text in its evidence.
+/// Asserts that the verdict is a violation of `property` and that its details contain `evidence`.
 #[track_caller]
 fn breaks(property: Property, evidence: &str, verdict: Verdict) {
     let violation = verdict.expect_err("a violation");

@@ -20,7 +20,7 @@ fn seeds() -> Range<u64> {
     }
 }
 
-/// The counters of all runs together, or the first failure.
+/// Returns the totals across all runs, or the first failure.
 fn run_all(settings: impl Iterator<Item = Setting> + Send) -> Result<Totals, Failure> {
     let mut totals = Totals::default();
     for outcome in runs::run_all(run::<Paced<Sum>>, settings) {
@@ -39,7 +39,7 @@ fn in_a_thousand_runs_every_property_holds_and_everything_finishes() {
 }
 // ANCHOR_END: thousand
 
-/// The counters of 50 runs with this probability of losing a message.
+/// Returns the totals of 50 runs with the given message loss probability.
 fn fifty(drop: Chance) -> Totals {
     let settings = (0..50).map(|seed| Setting {
         drop,

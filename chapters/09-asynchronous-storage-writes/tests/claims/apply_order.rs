@@ -8,7 +8,7 @@ use raft_kernel::{Change, ConfChange, MemoryStorage, NodeId, Storage};
 
 use crate::disks::VOTERS;
 
-/// The number of entries after which a node takes a snapshot.
+/// The snapshot interval, in entries.
 const EVERY: u64 = 3;
 
 fn change(change: Change) -> Proposal<u64> {
@@ -55,7 +55,7 @@ fn a_configuration_change_applied_late_does_not_undo_a_snapshot() {
     let late: Vec<_> = cluster.node(3).apply_jobs().collect();
     assert_eq!(late.len(), 1, "the change is handed out to be applied");
 
-    // In the meantime, the others undo the change and compact their logs.
+    // Meanwhile, the other nodes revert the change and compact their logs.
     cluster.isolate(Some(3));
     cluster.settle().expect("no error");
     do_all(&mut cluster, [change(Change::Remove(4))]);
@@ -75,7 +75,7 @@ fn a_configuration_change_applied_late_does_not_undo_a_snapshot() {
             .is_empty()
     );
 
-    // Only now does the state machine finish with the change.
+    // Only now does the state machine finish applying the change.
     for job in late {
         let applied = apply(&mut cluster.hands(3).machine, job).expect("it is applied");
         cluster.node(3).applied(applied).expect("no error");

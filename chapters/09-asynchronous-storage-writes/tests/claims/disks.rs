@@ -26,7 +26,7 @@ pub(crate) fn quick_disk() -> SlowDisk {
     }
 }
 
-/// While this gate is closed, it blocks the durable writes of a disk.
+/// Blocks a disk's durable writes while closed.
 #[derive(Clone, Default)]
 pub(crate) struct Gate(Arc<(Mutex<State>, Condvar)>);
 
@@ -77,7 +77,7 @@ impl Gate {
     }
 }
 
-/// Keeps a gate closed.
+/// A guard that keeps a gate closed until dropped.
 pub(crate) struct Closed(Gate);
 
 impl Drop for Closed {
@@ -151,8 +151,8 @@ pub(crate) fn lead<M: StateMachine>(node: &Member<Asynchronous<M>>) {
     node.wait_until("it leads", applied(2)).expect("in time");
 }
 
-/// A cluster of two in which the test acts as the leader, node 1. The follower, node 2, has threads
-/// and a [`Gate`] for its disk.
+/// A two-node cluster in which the test acts as the leader, node 1. The follower, node 2, runs on
+/// threads and has a [`Gate`] on its disk.
 pub(crate) struct TestLeader<M: StateMachine> {
     pub(crate) follower: Member<Asynchronous<M>>,
     pub(crate) gate: Gate,
@@ -230,7 +230,7 @@ impl<M: StateMachine> TestLeader<M> {
         self.send(append_entries(prev, commit, numbers));
     }
 
-    /// Receives the next message for which `wanted` holds, and ignores those before it.
+    /// Returns the next message that matches `wanted`, discarding any before it.
     pub(crate) fn receive(&self, wanted: impl Fn(&MessageBody) -> bool) -> MessageBody {
         let deadline = Instant::now() + PATIENCE;
         loop {
@@ -256,7 +256,7 @@ impl<M: StateMachine> TestLeader<M> {
         }
     }
 
-    /// Whether there is no message from the follower.
+    /// Whether no message from the follower is waiting.
     pub(crate) fn is_silent(&self) -> bool {
         self.inbox.is_empty()
     }
@@ -276,7 +276,7 @@ pub(crate) fn append_entries(prev: Index, commit: Index, numbers: &[u64]) -> Mes
     }
 }
 
-/// The seeds of a test: `0..CH09_SEEDS` if that variable is set, otherwise `0..usual`.
+/// The seeds to test: `0..CH09_SEEDS` if that variable is set, otherwise `0..usual`.
 pub(crate) fn seeds(usual: u64) -> std::ops::Range<u64> {
     let asked = std::env::var("CH09_SEEDS").ok();
     0..asked

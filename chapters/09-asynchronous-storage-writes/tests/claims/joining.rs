@@ -90,7 +90,7 @@ fn run(seed: u64) -> Result<()> {
     Ok(())
 }
 
-/// Whether `rest` is the sum of some of these numbers, each used at most once.
+/// Whether some subset of `numbers` sums to `rest`.
 fn is_sum_of_some(rest: u64, numbers: &[u64]) -> bool {
     let mut sums = BTreeSet::from([0_u64]);
     for number in numbers {
@@ -109,7 +109,7 @@ fn a_third_node_joins_and_every_acknowledged_number_is_added_once() {
     }
 }
 
-/// A single node with a [`Gate`] for its disk, and node 3, which has not joined yet.
+/// A single-node cluster with a [`Gate`] on its disk, plus node 3, which has not joined yet.
 fn one_and_a_newcomer() -> Result<(Cluster<Sum>, Gate)> {
     let mut cluster = Cluster::new(Duration::from_millis(1));
     let gate = Gate::default();

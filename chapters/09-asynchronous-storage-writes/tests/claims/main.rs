@@ -1,7 +1,7 @@
 //! The claims of chapter 9.
 //!
-//! Tests that depend on the order of events have no threads. Some tests with threads use a disk
-//! that the test can block. No test sleeps for a fixed time.
+//! Tests that depend on event order run without threads. Some of the threaded tests use a disk that
+//! the test can block. No test sleeps for a fixed time.
 
 #[path = "../../../01-single-node-cluster/tests/program/mod.rs"]
 mod program;

@@ -1,4 +1,4 @@
-//! Even with threads and lost messages, a node never promises anything that is not on its disk.
+//! Even with threads and lost messages, a node never promises anything that is not on disk.
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
@@ -11,7 +11,7 @@ use raft_kernel::{AppendOutcome, MemoryStorage, Message, MessageBody, Storage, V
 
 use crate::disks::{VOTERS, seeds};
 
-/// Counts the promises, and records those that were not on the disk when they were sent.
+/// Counts promises, and records any that were not yet on disk when they were sent.
 #[derive(Default)]
 struct Record {
     broken: Mutex<Vec<String>>,

@@ -35,7 +35,7 @@ fn jobs_that_wait_for_the_disk_share_one_write() {
     gate.wait_for_write();
     for number in 2..=5 {
         tickets.push(node.propose(Proposal::Command(number)));
-        // Wait for a turn, so that each proposal has its own `Ready`.
+        // Wait for a turn, so that each proposal gets its own `Ready`.
         node.wait_until("a turn", |_| true).unwrap();
     }
     assert!(tickets.iter().all(|ticket| ticket.outcome().is_none()));
@@ -95,7 +95,7 @@ fn acknowledgements_stay_in_order_even_if_jobs_share_a_write() {
     let closed = leader.gate.close();
     for place in 0..20 {
         leader.append(FOUNDED + place, FOUNDED, &[place]);
-        // Wait for a turn, so that each message becomes a job of its own.
+        // Wait for a turn, so that each message becomes a separate job.
         let turn = leader.follower.wait_until("a turn", |_| true);
         turn.expect("in time");
         leader.gate.wait_for_write();
@@ -119,9 +119,9 @@ fn a_blocked_disk_neither_fills_the_memory_nor_stops_the_clock() {
     let mut leader = TestLeader::<Sum>::with_clock(clock);
     let closed = leader.gate.close();
     let mut last = FOUNDED;
-    // When the test receives the second tick, the node has already handled the message and the
-    // first tick. So each message becomes a job of its own. The first few messages are an
-    // exception, because the clock takes a few ticks to attach the node.
+    // By the time the test receives the second tick, the node has handled the message and the first
+    // tick, so each message becomes a separate job. The first few messages are an exception,
+    // because the clock takes a few ticks to attach the node.
     for _ in 0..QUEUE + 100 {
         leader.append(last, FOUNDED, &[1]);
         last += 1;

@@ -1,4 +1,4 @@
-//! Nodes that stop while jobs wait for their disks, and then restart.
+//! Nodes that stop with disk writes still queued, and then restart.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};

@@ -1,4 +1,4 @@
-//! All threads end with their node, and a thread that fails stops its node.
+//! All of a node's threads exit when it stops, and a thread that fails stops its node.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -13,8 +13,8 @@ use raft_kernel::MemoryStorage;
 
 use crate::disks::{VOTERS, lead, quick_disk, start, stopped_clock};
 
-/// A disk that holds `_alive` until its thread has ended. So the reference count shows whether the
-/// thread still exists.
+/// A disk that holds `_alive` until its thread exits, so the reference count shows whether the
+/// thread is still running.
 struct CountedDisk {
     disk: SlowDisk,
     _alive: Arc<()>,

@@ -1,9 +1,9 @@
 //! A traced cluster in one process.
 //!
-//! The nodes are those of the chapter's program, but without its network and its clock, which make
-//! each run different. Here, messages wait in a queue, and time passes only when the example calls
-//! `tick`, so every run is the same. In each step, one thing happens: a client proposes, time
-//! passes, or a message arrives.
+//! The nodes are the same as in the chapter's program, but without its nondeterministic network and
+//! clock. Here, messages wait in a queue and time passes only when the example calls `tick`, so
+//! every run is the same. In each step, one thing happens: a client proposes, time passes, or a
+//! message arrives.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::io::Write;
@@ -86,15 +86,15 @@ impl<D: Disk, W: Write> Traced<D, W> {
         self.stands(id)
     }
 
-    /// Traces what has changed in the state of a node.
+    /// Records any changes in a node's state.
     pub(crate) fn stands(&mut self, id: NodeId) -> Result<()> {
         let node = self.node(id)?;
         let (status, log) = (node.status(), node.log_range()?);
         Ok(self.trace.stands(&status, log)?)
     }
 
-    /// Delivers the oldest message. Returns `false` if there is none. If the receiver is down, the
-    /// sender gets a report, as it does from the transport.
+    /// Delivers the oldest message, or returns `false` if there is none. If the receiver is down,
+    /// reports it as unreachable to the sender, as the transport would.
     pub(crate) fn deliver_next(&mut self) -> Result<bool> {
         let Some((sent, message)) = self.sent.pop_front() else {
             return Ok(false);
@@ -115,7 +115,7 @@ impl<D: Disk, W: Write> Traced<D, W> {
     }
 }
 
-/// Delivers messages until no node sends any more.
+/// Delivers messages until there are none left.
 fn settle<D: Disk>(nodes: &mut BTreeMap<NodeId, Node<D, Sum>>) -> Result<()> {
     loop {
         let mut sent = Vec::new();
@@ -135,7 +135,7 @@ fn settle<D: Disk>(nodes: &mut BTreeMap<NodeId, Node<D, Sum>>) -> Result<()> {
     }
 }
 
-/// The address and the incarnation of all nodes. Nothing connects to this address.
+/// The address and incarnation shared by all nodes. Nothing connects to this address.
 pub(crate) fn peer() -> Peer {
     Peer {
         address: Address::any_port(),

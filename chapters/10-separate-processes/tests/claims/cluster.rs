@@ -60,7 +60,7 @@ async fn many_proposals_at_once_are_each_applied_once() {
     while let Some(outcome) = clients.join_next().await {
         match outcome.expect("no panic") {
             Outcome::Applied { index, .. } => assert!(places.insert(index), "two at {index}"),
-            // On a busy machine, there may be an election in between.
+            // On a busy machine, an election may interrupt the proposals.
             Outcome::NotCommitted(_) => {}
             Outcome::Unknown(_) => unknown += 1,
             Outcome::WithoutEffect { why, .. } => panic!("{why}"),
@@ -79,9 +79,8 @@ async fn many_proposals_at_once_are_each_applied_once() {
     );
 }
 
-/// Node 3 knows only one member, which is not the leader, and the log of node 3 does not contain
-/// the leader's address yet. Node 3 must answer the leader nevertheless, or it would never receive
-/// the log.
+/// Node 3 knows only one member, a follower, and its log does not contain the leader's address yet.
+/// It must still reply to the leader, or it would never receive the log.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_node_that_joins_through_a_follower_can_answer_the_leader() {
     let mut cluster = Cluster::of_one().await;
@@ -131,7 +130,7 @@ async fn a_follower_that_is_cut_off_answers_that_there_is_no_leader_or_that_the_
     assert_eq!(cluster.states().await[&survivor].sum, sum);
 }
 
-/// Chapter 11 needs this: a disk that survives a restart. Here, it is in the memory of the test.
+/// Chapter 11 relies on restarting a node from its disk. Here, the test keeps the disk in memory.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_node_that_kept_its_data_returns_and_announces_its_new_address() {
     let mut cluster = Cluster::of_one().await;
@@ -203,7 +202,7 @@ async fn an_impossible_change_is_answered_and_changes_nothing() {
         cluster.offer(1, large).await,
         Outcome::NotCommitted(Refusal::TooLarge)
     );
-    // The largest valid command fits into all frames that contain it.
+    // A command of the maximum size fits in every frame that carries it.
     let largest = Proposal::Command(Bytes::from(vec![0; MAX_PROPOSAL_BYTES]));
     for id in [1, 2, 3] {
         let outcome = cluster.offer(id, largest.clone()).await;
@@ -320,7 +319,8 @@ async fn heartbeats_continue_during_a_snapshot_much_larger_than_a_frame() {
     }
 }
 
-/// An earlier run of node 2 had another address. The entry with that address is committed only now.
+/// An earlier run of node 2 had a different address, and the entry with that stale address is only
+/// now being committed.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_member_stays_reachable_while_the_log_contains_an_old_address_and_corrects_it() {
     let mut cluster = Cluster::of_one().await;
@@ -345,8 +345,8 @@ async fn a_member_stays_reachable_while_the_log_contains_an_old_address_and_corr
         .await;
 }
 
-/// Node 2 was added, but node 1 has not applied this change yet. If the leader fails now, node 2
-/// may need the vote of node 1, and no other node could forward it.
+/// Node 2 was added, but node 1 has not applied the change yet. If the leader fails now, node 2 may
+/// need node 1's vote, and no other node could forward it.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_member_that_is_not_in_the_log_yet_receives_answers() {
     let cluster = Cluster::of_one().await;

@@ -1,4 +1,4 @@
-//! Errors in the command line.
+//! Command-line errors.
 
 use std::io::{BufRead, BufReader};
 use std::process::Stdio;
@@ -6,8 +6,7 @@ use std::process::Stdio;
 use crate::support::process::run;
 use crate::support::{listening, program};
 
-/// Checks that the program ends with exit code 2 and this error, and prints nothing to standard
-/// output.
+/// Checks that the program exits with code 2 and this error, and prints nothing to stdout.
 fn refuses(arguments: &[&str], why: &str) {
     let (code, output, errors) = run(program(arguments), "");
     assert_eq!(code, Some(2), "{arguments:?}: {errors}");

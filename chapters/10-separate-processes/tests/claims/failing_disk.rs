@@ -1,5 +1,5 @@
-//! If the disk fails, the node reports it and stops, and sends no message that depends on the
-//! write.
+//! If the disk fails, the node reports the error and stops without sending any message that depends
+//! on the write.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -18,7 +18,7 @@ use ch10_separate_processes::wire::frame::Proposal;
 use raft_kernel::{AppendWork, ConfState, Index, MemoryStorage, Message, NodeId, Role};
 use tokio::time::timeout;
 
-/// A disk in memory that can be made to fail.
+/// An in-memory disk that can be made to fail.
 #[derive(Clone)]
 struct Faulty {
     memory: MemoryStorage,
@@ -73,7 +73,7 @@ impl Disk for Faulty {
     }
 }
 
-/// Two nodes. The test delivers their messages.
+/// Two nodes whose messages the test delivers by hand.
 struct Pair {
     disks: [Faulty; 2],
     nodes: [Node<Faulty, Sum>; 2],

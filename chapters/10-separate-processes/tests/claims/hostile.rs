@@ -1,5 +1,4 @@
-//! Peers that send invalid data. They are ignored or lose their connections, and nothing else
-//! happens.
+//! Peers that send invalid data are ignored or disconnected, with no other effect.
 
 use crate::support::{Cluster, DEADLINE};
 use bytes::Bytes;
@@ -50,7 +49,7 @@ async fn as_member(node: &Server) -> TcpStream {
     stream
 }
 
-/// Sends a request to join, and returns the answer.
+/// Sends a join request, and returns the answer.
 async fn ask_to_join(stream: &mut TcpStream, id: NodeId, address: &str) -> JoinAnswer {
     let request = JoinRequest {
         id,
@@ -110,7 +109,7 @@ async fn garbage_instead_of_a_hello_closes_the_connection() {
     still_works(&cluster).await;
 }
 
-/// The rest of a hello with another version does not matter.
+/// If the version differs, the rest of the hello is ignored.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_node_with_another_protocol_version_is_refused_with_advice() {
     let cluster = Cluster::of_one().await;
@@ -211,7 +210,7 @@ async fn invalid_or_unexpected_frames_close_the_connection() {
         stream.write_all(&framed(&bytes)).await.expect("sent");
         is_closed(stream, &format!("{bytes:?}")).await;
     }
-    // A node that has not joined can only send a request to join.
+    // A node that has not joined can only send a join request.
     let newcomer = Hello {
         cluster: None,
         ..member_hello(node)
@@ -322,8 +321,8 @@ async fn nodes_with_impossible_addresses_or_ids_cannot_join() {
     assert_eq!(cluster.states().await[&1].peers.len(), 1);
 }
 
-/// A member that answers the hello and then reads nothing. The other three continue, and send it
-/// much more data than their queues and its socket can hold.
+/// One member answers the hello and then stops reading. The other three keep running, and send it
+/// far more data than their queues and its socket can buffer.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_member_that_reads_nothing_does_not_delay_the_others() {
     let cluster = Cluster::of_three().await;
@@ -353,8 +352,7 @@ async fn a_member_that_reads_nothing_does_not_delay_the_others() {
     let answer = ask_to_join(&mut stream, 4, &address).await;
     assert!(matches!(answer, JoinAnswer::Welcome(_)), "{answer:?}");
 
-    // The commands take up 40 MiB in total. They are invalid, but this does not matter, because
-    // they are committed anyway.
+    // The commands total 40 MiB. They are invalid, but they are committed anyway.
     let large = Bytes::from(vec![0; 40 << 10]);
     let mut clients = JoinSet::new();
     for _ in 0..32 {
@@ -379,7 +377,7 @@ async fn many_silent_connections_do_not_keep_the_members_out() {
         crowd.push(connect(node).await);
     }
     still_works(&cluster).await;
-    // Silent connections are closed after a while, and then there is room again.
+    // Idle connections eventually time out, which frees their slots.
     for silent in crowd {
         is_closed(silent, "a silent connection").await;
     }

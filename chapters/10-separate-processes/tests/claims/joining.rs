@@ -1,4 +1,4 @@
-//! A node stops trying to join if it can never succeed.
+//! A node gives up on joining if it can never succeed.
 
 use crate::support::process::run;
 use crate::support::{listening, program};

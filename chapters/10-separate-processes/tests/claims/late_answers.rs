@@ -24,8 +24,8 @@ async fn next(held: &mut UnboundedReceiver<Held>) -> Held {
     next.ok().flatten().expect("such a frame is sent")
 }
 
-/// A follower sends requests before and after a restart, and all of them are held back. Then the
-/// request of the first run arrives.
+/// A follower sends requests before and after a restart, and the network holds all of them back.
+/// Then the request from before the restart is delivered.
 #[tokio::test(flavor = "multi_thread")]
 async fn an_answer_to_an_earlier_run_is_not_mistaken_for_a_new_one() {
     let (mut cluster, network) = Cluster::behind_proxies().await;
@@ -42,8 +42,8 @@ async fn an_answer_to_an_earlier_run_is_not_mistaken_for_a_new_one() {
     assert!(matches!(first.await, Ok(Outcome::Unknown(_))));
     assert_eq!(cluster.leader(&[1, 2, 3]).await, leader);
 
-    // Send several requests. If every run started with the same number, one of these would reuse
-    // the number of the first run's request.
+    // Send several requests. If every run numbered its requests from the same start, one of these
+    // would reuse the number of the request from before the restart.
     let (mut later, mut later_requests) = (Vec::new(), Vec::new());
     for number in 1000..1005 {
         later.push(propose(&cluster, follower, number));
@@ -94,8 +94,8 @@ async fn reordered_and_duplicated_answers_reach_the_right_clients() {
     cluster.all_reach(614).await;
 }
 
-/// The leader asks which members are alive before it removes one. A follower has answered a
-/// liveness check in an earlier term, and that answer has the highest number.
+/// The leader checks which members are alive before it removes one. A follower's response to a
+/// liveness check from an earlier term carries the highest possible `ReadId`.
 #[tokio::test(flavor = "multi_thread")]
 async fn an_answer_from_an_earlier_term_does_not_hide_current_ones() {
     let mut cluster = Cluster::of_three().await;
@@ -127,9 +127,9 @@ async fn an_answer_from_an_earlier_term_does_not_hide_current_ones() {
     assert_applied(&outcome, &cluster.states().await);
 }
 
-/// The leader asks which members are alive before it changes the configuration. One member answers
-/// and stops. Its answer arrives late: the leader is already asking again, because that member is
-/// to be removed.
+/// The leader checks which members are alive before it changes the configuration. One member
+/// responds and then stops. Its response arrives late, during the next check, which the leader
+/// starts in order to remove that member.
 #[tokio::test(flavor = "multi_thread")]
 async fn an_answer_to_an_earlier_question_does_not_prove_that_a_member_is_alive() {
     let (mut cluster, network) = Cluster::behind_proxies().await;

@@ -1,4 +1,4 @@
-//! The tests of this crate, with one module per subject. They share one binary, because linking one
+//! The tests of this crate, with one module per topic. They share one binary, because linking one
 //! per module would take longer than running the tests.
 
 #[path = "../support/mod.rs"]

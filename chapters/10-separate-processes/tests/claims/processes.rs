@@ -6,7 +6,7 @@ use crate::support::process::{a_second, run};
 use crate::support::{Node, listening, program};
 use serde_json::json;
 
-/// Starts three processes that form a cluster, which node 1 creates.
+/// Starts a cluster of three processes, bootstrapped by node 1.
 fn three() -> [Node; 3] {
     let (mut first, address) = listening(&["--bootstrap", "--id", "1"]);
     first.joined();
@@ -125,8 +125,7 @@ fn ctrl_c_and_sigterm_always_end_a_node_within_a_second() {
             let (status, took) = node.ended();
             let limit = a_second(program(&["--help"]));
             assert!(took < limit, "{signal}: {took:?} of {limit:?}");
-            // The process ends in an orderly way or after a time limit, but is never killed by the
-            // signal.
+            // The process exits cleanly or after a timeout, but is never killed by the signal.
             let by_itself = status.code() == Some(0);
             let in_time = took < Duration::from_millis(700);
             assert!(

@@ -9,7 +9,7 @@ use ch10_separate_processes::wire::frame::Proposal;
 use raft_kernel::{Change, ConfChange, NodeId, Role};
 use tokio::time::timeout;
 
-/// Transfers the leadership until node `next` is the leader.
+/// Transfers leadership until node `next` is the leader.
 async fn let_lead(cluster: &Cluster, next: NodeId) {
     let moving = async {
         loop {
@@ -22,8 +22,7 @@ async fn let_lead(cluster: &Cluster, next: NodeId) {
             let moved = cluster.until("another leads", |states| {
                 states[&leader].role != Role::Leader
             });
-            // A leader abandons a transfer after an election timeout, so this may have to be
-            // repeated.
+            // A leader aborts a transfer after an election timeout, so this may need a retry.
             let _ = timeout(TICK * 20, moved).await;
         }
     };
@@ -54,7 +53,7 @@ async fn a_member_answers_a_leader_that_is_not_in_its_log_yet() {
     network.connect(front, 2, cluster.nodes[&2].bound().clone());
     let moved = cluster.offer(1, Proposal::Change(moved.moved(2))).await;
     assert_applied(&moved, &cluster.states().await);
-    // Each entry needs its own message, and a leader sends up to 64 messages without an answer.
+    // Each entry needs its own message, and a leader allows up to 64 messages in flight.
     let large = Proposal::Command(Bytes::from(vec![0; MAX_PROPOSAL_BYTES]));
     for _ in 0..200 {
         cluster.offer(1, large.clone()).await;

@@ -15,8 +15,8 @@ use tokio::time::{Instant, sleep, timeout};
 /// The maximum time that a node waits for its peers during shutdown.
 const NO_LONGER: Duration = Duration::from_millis(250);
 
-/// Reads everything, sets `has_read`, and closes the connection some time later. Returns the number
-/// of messages.
+/// Reads to the end of the stream, pauses, then sets `has_read` and closes the connection. Returns
+/// the number of Raft messages read.
 async fn read_slowly(stream: TcpStream, has_read: Arc<AtomicBool>) -> usize {
     let (read, write) = stream.into_split();
     let mut reader = FrameReader::new(read);

@@ -1,5 +1,4 @@
-//! Nodes in this process that communicate over real sockets, and functions that wait for
-//! conditions.
+//! In-process nodes that communicate over real sockets, and helpers that wait for conditions.
 
 use std::collections::BTreeMap;
 use std::fmt::Debug;
@@ -17,7 +16,7 @@ use tokio::time::{Instant, sleep};
 use super::network::Network;
 use super::process::DEADLINE;
 
-/// The interval at which a condition is checked.
+/// The polling interval.
 const LOOK: Duration = Duration::from_millis(5);
 
 /// A shorter tick than the default.
@@ -39,16 +38,16 @@ pub(crate) fn join(node: &Server, id: NodeId) -> Startup {
     Startup::Join(BTreeMap::from([(id, node.address().clone())]))
 }
 
-/// Nodes in this process, over real sockets.
+/// In-process nodes, connected over real sockets.
 #[derive(Default)]
 pub(crate) struct Cluster {
     pub(crate) nodes: BTreeMap<NodeId, Server>,
-    /// The stored data of the nodes behind proxies.
+    /// The storage of each node that runs behind a proxy.
     pub(crate) disks: BTreeMap<NodeId, MemoryStorage>,
 }
 
 impl Cluster {
-    /// Starts a node that creates a cluster and becomes its leader.
+    /// Starts a node that bootstraps a cluster and becomes its leader.
     pub(crate) async fn of_one() -> Self {
         let mut cluster = Cluster::default();
         cluster.start(settings(1, Startup::Bootstrap)).await;
@@ -97,13 +96,13 @@ impl Cluster {
         let disk = self.disks.entry(id).or_default().clone();
         let node = Server::start::<_, Sum>(settings, disk).await;
         let node = node.expect("it starts");
-        // Only the proxy knows the address on which the node listens.
+        // Only the proxy knows the node's real listen address.
         network.connect(front, id, node.bound().clone());
         self.nodes.insert(id, node);
         self.joined(id).await;
     }
 
-    /// Stops a node, and returns the settings to start it again.
+    /// Stops a node, and returns the settings needed to restart it.
     pub(crate) async fn stop(&mut self, id: NodeId) -> Settings {
         let node = self.nodes.remove(&id).expect("it runs");
         let identity = node.identity().expect("it has joined");
@@ -115,7 +114,7 @@ impl Cluster {
         }
     }
 
-    /// Starts a node behind its proxy again, with its stored data.
+    /// Restarts a node behind its proxy, with its stored data.
     pub(crate) async fn resume_behind(&mut self, network: &Network, settings: Settings) {
         let id = settings.id;
         let node = Server::start::<_, Sum>(settings, self.disks[&id].clone()).await;
@@ -130,7 +129,7 @@ impl Cluster {
         self.start_with::<Sum>(settings).await;
     }
 
-    /// Starts a node with another state machine.
+    /// Starts a node with the state machine `M`, and waits until it has joined.
     pub(crate) async fn start_with<M: StateMachine>(&mut self, settings: Settings) {
         let id = settings.id;
         let server = Server::start::<_, M>(settings, MemoryStorage::new()).await;
@@ -161,7 +160,7 @@ impl Cluster {
         states
     }
 
-    /// Waits for a condition. If it takes too long, prints the state of every node.
+    /// Waits for a condition. On timeout, panics with the state of every node.
     pub(crate) async fn until(
         &self,
         what: &str,
@@ -213,7 +212,7 @@ impl Cluster {
         outcome
     }
 
-    /// Makes a proposal, and repeats it if there was an election in between.
+    /// Submits a proposal, and retries it after a temporary refusal, such as during an election.
     pub(crate) async fn offer(&self, node: NodeId, proposal: Proposal) -> Outcome {
         let handle = self.nodes[&node].handle();
         handle.propose_patiently(proposal, DEADLINE).await

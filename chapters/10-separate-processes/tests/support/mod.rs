@@ -1,5 +1,4 @@
-//! Support for the tests: in-process nodes, nodes in child processes, and a network that can be
-//! interrupted.
+//! Test support: in-process nodes, nodes in child processes, and a network that can be partitioned.
 #![allow(dead_code, unused_imports)] // No test program uses all of it.
 
 pub(crate) mod cluster;
@@ -11,7 +10,7 @@ use std::process::Command;
 pub(crate) use cluster::{Cluster, assert_applied, join, settings};
 pub(crate) use process::{DEADLINE, Node};
 
-/// This chapter's program with these arguments.
+/// Builds a command that runs this chapter's program with these arguments.
 pub(crate) fn program(arguments: &[&str]) -> Command {
     let mut command = Command::new(env!("CARGO_BIN_EXE_ch10-separate-processes"));
     command.args(arguments).env_remove("RUST_LOG");

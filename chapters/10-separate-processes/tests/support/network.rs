@@ -1,7 +1,8 @@
-//! A network that a test can interrupt and restore, and that can hold frames back.
+//! A network that a test can partition and heal, and that can hold frames back.
 //!
-//! Each node is behind a proxy, and the others know only the address of the proxy. The proxy reads
-//! which node connects, and forwards frames only while the two nodes can reach each other.
+//! Each node is behind a proxy, and the others know only the proxy's address. The proxy identifies
+//! the connecting node from its hello, and forwards frames only while the two nodes can reach each
+//! other.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex};
@@ -18,7 +19,7 @@ use tokio::task::JoinSet;
 
 use super::process::DEADLINE;
 
-/// A partition, and how the nodes notice it.
+/// A partition, and how it appears to the nodes.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Cut {
     /// The nodes on the other side of the partition.
@@ -41,15 +42,15 @@ type Passing = Arc<watch::Sender<Vec<(NodeId, NodeId)>>>;
 /// The connection from a proxy to its node.
 type Way = Arc<tokio::sync::Mutex<FrameWriter<OwnedWriteHalf>>>;
 
-/// A frame that was held back. Its connection stays open until this is dropped, even if the sender
-/// is gone.
+/// A frame that was held back. Its connection stays open until this value is dropped, even if the
+/// sender is gone.
 pub(crate) struct Held {
     pub(crate) frame: Frame,
     way: Way,
 }
 
 impl Held {
-    /// Delivers the frame. Each call delivers it once more.
+    /// Delivers the frame. Calling this again delivers a duplicate.
     pub(crate) async fn arrive(&self) {
         let arrived = self.way.lock().await.send(&self.frame).await;
         arrived.expect("the receiver reads it");
@@ -64,16 +65,16 @@ struct Holding {
     held: mpsc::UnboundedSender<Held>,
 }
 
-/// What all connections share.
+/// State shared by all connections.
 #[derive(Default)]
 struct Shared {
-    /// The addresses on which the nodes listen.
+    /// Each node's listen address.
     nodes: Mutex<BTreeMap<NodeId, Address>>,
     holding: Mutex<Option<Holding>>,
 }
 
 impl Shared {
-    /// Returns the frame if it is not held back.
+    /// Returns the frame unless it is held back.
     fn hold(&self, from: NodeId, to: NodeId, frame: Frame, way: &Way) -> Option<Frame> {
         let holding = self.holding.lock().expect("no panic");
         let holds = |it: &&Holding| (it.from, it.to) == (from, to) && (it.which)(&frame);
@@ -81,7 +82,7 @@ impl Shared {
             return Some(frame);
         };
         let way = Arc::clone(way);
-        // When the test has dropped the receiver, frames are no longer held back.
+        // Once the test drops the receiver, frames are no longer held back.
         let held = holding.held.send(Held { frame, way });
         held.err().map(|unheld| unheld.0.frame)
     }
@@ -119,7 +120,7 @@ impl Network {
         }
     }
 
-    /// Connects the proxy `front` with node `id` at `address`.
+    /// Connects the proxy `front` to node `id` at `address`.
     pub(crate) fn connect(&mut self, front: Front, id: NodeId, address: Address) {
         self.listens(id, address);
         let cut = Arc::clone(&self.cut);
@@ -141,8 +142,8 @@ impl Network {
         nodes.insert(id, address);
     }
 
-    /// Holds back frames from one node to another, if `which` returns `true` for them, and passes
-    /// them to the test. This works for one pair of nodes at a time.
+    /// Holds back frames from `from` to `to` that match `which`, and passes them to the test. Only
+    /// one pair of nodes can be intercepted at a time.
     pub(crate) fn hold(
         &self,
         from: NodeId,
@@ -159,7 +160,7 @@ impl Network {
         receiver
     }
 
-    /// Separates these nodes from the others.
+    /// Partitions these nodes from the others.
     pub(crate) async fn cut(&self, away: &[NodeId], silent: bool) {
         let away = away.iter().copied().collect();
         self.become_cut(Cut {
@@ -170,8 +171,8 @@ impl Network {
         .await;
     }
 
-    /// Stops all frames to these nodes on connections from other nodes. They still receive answers
-    /// on their own connections.
+    /// Blocks inbound connections to these nodes. They still receive responses on their outbound
+    /// connections.
     pub(crate) async fn deafen(&self, deaf: &[NodeId]) {
         let deaf = deaf.iter().copied().collect();
         self.become_cut(Cut {
@@ -182,7 +183,7 @@ impl Network {
         .await;
     }
 
-    /// Applies a partition, and waits until no connection crosses it any more.
+    /// Applies a partition, and waits until no connection crosses it.
     async fn become_cut(&self, cut: Cut) {
         self.cut.send_replace(cut.clone());
         let mut passing = self.passing.subscribe();

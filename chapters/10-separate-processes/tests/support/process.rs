@@ -11,14 +11,13 @@ use std::time::{Duration, Instant};
 
 use serde_json::Value;
 
-/// The maximum wait in a test. It is much longer than necessary, so that a busy machine causes no
-/// failure.
+/// The timeout for any wait in a test. It is generous, so that tests do not fail on a busy machine.
 pub(crate) const DEADLINE: Duration = Duration::from_secs(60);
 
-/// The interval at which a condition is checked.
+/// The polling interval.
 const LOOK: Duration = Duration::from_millis(5);
 
-/// The beginning of the line that a node prints when it has joined.
+/// The prefix of the line that a node prints once it has joined.
 const JOINED: &str = "joined cluster ";
 
 /// A node. Dropping it kills the process.
@@ -81,7 +80,7 @@ impl Node {
         self.input = None;
     }
 
-    /// Returns the next line of the output, or `None` if the output has ended.
+    /// Returns the next line of output, or `None` at EOF.
     pub(crate) fn next_line(&mut self) -> Option<String> {
         match self.lines.recv_timeout(DEADLINE) {
             Ok(line) => {
@@ -93,13 +92,13 @@ impl Node {
         }
     }
 
-    /// Returns the next line of the output.
+    /// Returns the next line of output. Panics at EOF.
     pub(crate) fn line(&mut self) -> String {
         self.next_line()
             .unwrap_or_else(|| self.fail("it has ended"))
     }
 
-    /// Returns the rest of the next line with this beginning, and skips the lines before it.
+    /// Skips to the next line that starts with `beginning`, and returns the rest of that line.
     pub(crate) fn rest_of_line(&mut self, beginning: &str) -> String {
         loop {
             if let Some(rest) = self.line().strip_prefix(beginning) {
@@ -108,7 +107,7 @@ impl Node {
         }
     }
 
-    /// Waits until the node listens, and returns its address.
+    /// Waits until the node is listening, and returns its address.
     pub(crate) fn address(&mut self) -> String {
         self.rest_of_line("listening on ")
     }
@@ -150,7 +149,7 @@ impl Node {
         serde_json::from_str(&line).unwrap_or_else(|error| self.fail(&error.to_string()))
     }
 
-    /// Requests the status until it meets a condition.
+    /// Polls the status until it meets a condition.
     pub(crate) fn until(&mut self, what: &str, holds: impl Fn(&Value) -> bool) -> Value {
         let deadline = Instant::now() + DEADLINE;
         loop {
@@ -180,11 +179,11 @@ impl Node {
         }
     }
 
-    /// Waits until the process has ended, and returns its exit status and the duration of the wait.
+    /// Waits for the process to exit, and returns its exit status and the time spent waiting.
     /// Afterwards, [`said`](Node::said) and the log are complete.
     pub(crate) fn ended(&mut self) -> (ExitStatus, Duration) {
         let began = Instant::now();
-        // The output ends when the process does, so the wait after this loop is short.
+        // Stdout closes when the process exits, so the wait after this loop is short.
         while self.next_line().is_some() {
             if began.elapsed() > DEADLINE {
                 self.fail("it goes on talking");
@@ -196,7 +195,7 @@ impl Node {
         (status, took)
     }
 
-    /// Types a command that ends the node, and waits until it has ended with exit code 0.
+    /// Types a command that stops the node, and checks that it exits with code 0.
     pub(crate) fn end_with(&mut self, command: &str) {
         self.type_line(command);
         let (status, _) = self.ended();
@@ -226,12 +225,12 @@ impl Node {
         self.child.try_wait().expect("it is our child").is_none()
     }
 
-    /// The standard output that was read so far.
+    /// The stdout read so far.
     pub(crate) fn said(&self) -> &str {
         &self.said
     }
 
-    /// The standard error so far.
+    /// The stderr read so far.
     pub(crate) fn log(&self) -> String {
         self.log.lock().expect("no panic").clone()
     }
@@ -253,17 +252,17 @@ impl Node {
 
 impl Drop for Node {
     fn drop(&mut self) {
-        // If the process has already ended, there is nothing to kill.
+        // If the process has already exited, there is nothing to kill.
         let _ = self.child.kill();
         let _ = self.child.wait();
     }
 }
 
-/// Runs a program to completion, and returns its exit code, its output and its errors.
+/// Runs a program to completion, and returns its exit code, stdout and stderr.
 pub(crate) fn run(command: Command, input: &str) -> (Option<i32>, String, String) {
     let mut node = Node::start(command);
     if let Some(mut typed) = node.input.take() {
-        // A program that ends immediately does not read its input.
+        // A program that exits immediately does not read its input.
         let _ = typed.write_all(input.as_bytes());
     }
     let (status, _) = node.ended();

@@ -1,4 +1,4 @@
-//! Clusters whose nodes are killed again and again with `kill -9`.
+//! Clusters whose nodes are repeatedly killed with `kill -9`.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -15,14 +15,13 @@ use raft_kernel::{Entry, Index};
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 
-/// The number of rounds in all clusters together. Each round kills at least one node.
+/// The total number of rounds across all clusters. Each round kills at least one node.
 const ROUNDS: u32 = 100;
 
-/// The number of clusters that run at the same time. They spend most of the time waiting for
+/// The number of clusters that run in parallel. They spend most of their time waiting for
 /// elections.
 const CLUSTERS: u32 = 4;
 
-/// The number of rounds for each cluster.
 const ROUNDS_EACH: u32 = ROUNDS / CLUSTERS;
 
 type Client = JoinHandle<(ChildStdin, Receiver<String>)>;
@@ -68,7 +67,7 @@ impl Chaos {
         self.nodes.insert(id, (node, client));
     }
 
-    /// Waits until `more` further proposals are applied.
+    /// Waits until another `more` proposals are applied.
     fn wait_for_more(&mut self, more: usize, what: &str) {
         let count = self.clients.tally().applied.len() + more;
         if self.clients.wait_for_applied(count) {
@@ -82,13 +81,12 @@ impl Chaos {
         panic!("{what}: nothing is applied any more\n{logs}");
     }
 
-    /// Allows the clients to continue until `more` further proposals are applied.
+    /// Lets the clients continue until another `more` proposals are applied.
     fn allow_more(&self, more: usize) {
         let applied = self.clients.tally().applied.len();
         self.clients.allow(applied + more);
     }
 
-    /// Kills these nodes.
     fn kill(&mut self, victims: &[u64]) {
         self.kills += victims.len();
         self.all_at_once += usize::from(victims.len() == 3);
@@ -105,7 +103,7 @@ impl Chaos {
         }
     }
 
-    /// Starts these nodes again.
+    /// Restarts these nodes.
     fn start(&mut self, ids: &[u64]) {
         for id in ids {
             let node = self.site.start(*id, self.arguments);
@@ -146,8 +144,8 @@ impl Chaos {
         decode(&bytes).unwrap_or_else(|damage| panic!("node {id}: {damage}"))
     }
 
-    /// Compares the nodes' files, the answers to the clients, and the sum with each other. `log`
-    /// contains the committed entries of earlier files.
+    /// Cross-checks the nodes' files, the answers that the clients received, and the sum. `log`
+    /// contains the committed entries from earlier versions of the files.
     fn check(&self, mut log: Log, sum: u64) {
         for (id, log) in &self.logs {
             // A node logs this error if it has lost acknowledged entries that the leader has
@@ -171,12 +169,12 @@ impl Chaos {
     }
 }
 
-/// The committed log, put together from the nodes' files over time.
+/// The committed log, reconstructed from the nodes' files over time.
 #[derive(Default)]
 struct Log(BTreeMap<Index, Entry>);
 
 impl Log {
-    /// Adds the entries that a node knows to be committed. They must match the known ones.
+    /// Adds the entries that a node knows to be committed. They must match any already recorded.
     fn add(&mut self, file: Contents) {
         let commit = file.hard_state.commit;
         for entry in file.entries {
@@ -215,8 +213,8 @@ fn victims(random: &mut StdRng, mut among: Vec<u64>) -> Vec<u64> {
     among
 }
 
-/// Runs the same test with several clusters at the same time, each with its own seed, and returns
-/// the results.
+/// Runs the same test on several clusters in parallel, each with its own seed, and returns the
+/// results.
 fn side_by_side<T: Send>(trouble: impl Fn(u64) -> T + Sync) -> Vec<T> {
     let seed = std::env::var("SEED").map_or_else(
         |_| rand::random(),
@@ -259,19 +257,19 @@ fn every_acknowledged_proposal_counts_once_on_all_nodes_after_a_hundred_kills() 
     });
 }
 
-/// The nodes compact their logs. One node at a time stays down until it needs a snapshot. During the
-/// transfer, this node or the others may be killed.
+/// The nodes compact their logs. One node at a time stays down until it needs a snapshot. During
+/// the transfer, this node or the others may be killed.
 #[test]
 fn every_acknowledged_proposal_counts_once_if_killed_nodes_need_snapshots() {
     let restarts: Vec<u32> = side_by_side(restarts_with_a_snapshot);
     assert!(restarts.iter().sum::<u32>() >= 3, "{restarts:?}");
 }
 
-/// Returns how often a node needed a snapshot after its restart.
+/// Returns the number of restarts after which a node needed a snapshot.
 fn restarts_with_a_snapshot(seed: u64) -> u32 {
     let mut random = StdRng::seed_from_u64(seed);
-    // After a snapshot, each node keeps a quarter of this number of entries: twenty. This is more
-    // than a round adds, so the test sees every entry.
+    // After a snapshot, each node keeps a quarter of the snapshot interval, or twenty entries. This
+    // is more than a round adds, so the test sees every entry.
     let mut chaos = Chaos::new(&["--snapshot-every", "80"]);
     let mut log = Log::default();
     let (mut away, mut restarts): (Option<(u64, Index)>, _) = (None, 0);

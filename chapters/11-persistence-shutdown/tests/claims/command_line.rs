@@ -1,10 +1,10 @@
-//! Errors in the command line, and conflicts with the stored data.
+//! Command-line errors, and flags that conflict with the stored data.
 
 use std::path::Path;
 
 use crate::support::{Site, process, program};
 
-/// Runs the program to completion, and returns its exit code, its output and its errors.
+/// Runs the program to completion, and returns its exit code, stdout and stderr.
 fn run(directory: Option<&Path>, arguments: &[&str], input: &str) -> (Option<i32>, String, String) {
     process::run(program(directory, arguments), input)
 }
@@ -68,15 +68,14 @@ fn only_flags_that_contradict_the_stored_data_are_refused() {
     assert_eq!(code, Some(2));
     assert!(errors.contains("this directory holds node 2"), "{errors}");
 
-    // The command of the first run can be repeated.
+    // Rerunning the original command is allowed.
     let (code, output, errors) = run(there, &["--id", "2", "--bootstrap"], "p 1\nstop\n");
     assert_eq!(code, Some(0), "{errors}");
     assert!(output.contains("--bootstrap has no effect"), "{output}");
     assert!(output.ends_with("the sum is 10\n"), "{output}");
 }
 
-/// For example, somebody repeats the first node's command in a second terminal, and then corrects
-/// it.
+/// For example, a user reruns the first node's command in a second terminal, and then corrects it.
 #[test]
 fn a_node_without_a_cluster_accepts_other_flags_at_the_next_start() {
     let site = Site::new();

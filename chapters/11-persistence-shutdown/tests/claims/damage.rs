@@ -1,4 +1,4 @@
-//! Damaged files are detected, reported, and not changed.
+//! Damaged files are detected, reported, and left untouched.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -140,8 +140,8 @@ fn a_file_with_inconsistent_contents_is_refused() {
     wrong(|it| it.compacted.index = u64::MAX);
 }
 
-/// The checksums of the old copy are valid, but it lacks entries that the node has acknowledged.
-/// The ticks are long, so that the leader stays the same and remembers the acknowledgements.
+/// The old copy has valid checksums, but lacks entries that the node has acknowledged. Long ticks
+/// keep the same leader in place, so it remembers the acknowledgements.
 #[test]
 fn the_leader_detects_a_node_with_an_old_copy_of_its_file() {
     let site = Site::with_tick(200);
@@ -158,7 +158,7 @@ fn the_leader_detects_a_node_with_an_old_copy_of_its_file() {
     assert!(third.is_running(), "nothing that a peer says stops a node");
 }
 
-/// Starts a node with this file, and returns its exit code and its errors.
+/// Starts a node with this file, and returns its exit code and stderr.
 fn start_with(bytes: &[u8]) -> (Option<i32>, String) {
     let site = tempfile::tempdir().expect("a temporary directory");
     let file = site.path().join("node.raft");

@@ -1,4 +1,4 @@
-//! Ctrl-C and SIGTERM end a node in every situation.
+//! Ctrl-C and SIGTERM stop a node in every situation.
 #![cfg(unix)]
 
 use std::fs::File;
@@ -10,7 +10,7 @@ use crate::support::process::{DEADLINE, Node, a_second};
 use crate::support::{Site, program};
 use serde_json::json;
 
-/// Sends a signal, and waits until the node has ended.
+/// Sends a signal, and waits for the node to exit.
 fn end_with_signal(node: &mut Node, signal: &str, code: i32) {
     node.signal(signal);
     let (status, took) = node.ended();
@@ -19,7 +19,7 @@ fn end_with_signal(node: &mut Node, signal: &str, code: i32) {
     assert!(took < limit, "{signal}: {took:?} of {limit:?}");
 }
 
-/// Runs a test with each of the two signals, at the same time.
+/// Runs a test once per signal, in parallel.
 fn with_each_signal(claim: impl Fn(&str) + Sync) {
     thread::scope(|scope| {
         for signal in ["-INT", "-TERM"] {
@@ -61,21 +61,22 @@ fn a_node_that_waits_for_a_missing_member_ends_within_a_second() {
     });
 }
 
-/// A pipe that nobody reads takes the place of the temporary file, so the write never ends.
+/// The temporary file is replaced with a named pipe that is never read, so the write blocks
+/// forever.
 #[test]
 fn a_node_whose_disk_hangs_ends_within_a_second_and_keeps_what_it_has_acknowledged() {
     with_each_signal(|signal| {
         let site = Site::new();
         let (mut node, _) = site.founder(&[]);
-        // Make the node's file larger than the buffer of a pipe, so that writing it blocks.
+        // Make the node's file larger than the pipe buffer, so that writing it blocks.
         node.type_line("bench 1900 100");
         node.rest_of_line("bench: 100 in flight, 1900 applied, ");
         let pipe = site.directory(1).join("node.raft.tmp");
         let made = Command::new("mkfifo").arg(&pipe).status();
         assert!(made.expect("there is a mkfifo").success());
         node.type_line("p 1000");
-        // Opening the pipe for reading waits until the node opens it for writing. Then the write
-        // has begun.
+        // Opening the pipe for reading blocks until the node opens it for writing, which shows that
+        // the write has begun.
         let (opened, is_open) = channel();
         let opening = thread::spawn(move || opened.send(File::open(pipe)));
         let held = is_open.recv_timeout(DEADLINE).expect("the node writes");

@@ -1,5 +1,5 @@
-//! If the disk fails, the node reports it and stops, and has not acknowledged anything that is not
-//! stored.
+//! If the disk fails, the node reports the error and stops without acknowledging anything that it
+//! has not stored.
 #![cfg(unix)]
 
 use std::fs;
@@ -11,7 +11,7 @@ use crate::support::process::Node;
 use serde_json::json;
 
 /// Checks that a node that cannot store a proposal does not acknowledge it, reports the reason, and
-/// ends with exit code 1.
+/// exits with code 1.
 fn has_stopped_because(mut node: Node, why: &str) {
     let (status, _) = node.ended();
     assert_eq!(status.code(), Some(1), "{}", node.log());
@@ -36,7 +36,7 @@ fn a_removed_directory_stops_the_node() {
     has_stopped_because(node, "the data directory ");
 }
 
-/// Somebody has deleted the directory of a running node, and started another node in its place.
+/// A user deletes a running node's directory and starts another node in its place.
 #[test]
 fn a_node_does_not_write_to_a_directory_that_another_node_now_uses() {
     let site = Site::new();
@@ -69,7 +69,7 @@ fn a_file_that_cannot_be_created_stops_the_node_without_losing_acknowledged_data
     assert_eq!(node.status()["sum"], json!(102));
 }
 
-/// Starts node 1 again, under a limit that is set by this shell command.
+/// Restarts node 1 under the resource limit that the shell command `limit` sets.
 fn again_under(site: &Site, limit: &str) -> Node {
     let program = site.command(1, &[]);
     let mut limited = Command::new("sh");
@@ -79,7 +79,7 @@ fn again_under(site: &Site, limit: &str) -> Node {
     Node::start(limited)
 }
 
-/// As with a full disk, the system writes some of the bytes and refuses the rest.
+/// Simulates a full disk: the OS writes some of the bytes and then fails.
 #[test]
 fn an_incomplete_write_stops_the_node_and_the_old_file_remains() {
     let site = Site::new();
@@ -132,7 +132,7 @@ fn the_remains_of_an_interrupted_write_are_removed() {
     assert!(!left.exists());
 }
 
-/// Some systems allow a process only 256 open files. The node needs one of them for its next write.
+/// Some systems limit a process to 256 file descriptors. The node needs one for its next write.
 #[test]
 fn many_connections_do_not_use_up_the_open_files_that_the_disk_needs() {
     let site = Site::new();

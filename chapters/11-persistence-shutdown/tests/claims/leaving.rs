@@ -6,11 +6,11 @@ use crate::support::cluster::Cluster;
 use crate::support::process::DEADLINE;
 use ch11_persistence_shutdown::leaving::{Left, NotLeft, leave};
 
-/// The length of a tick. An election timeout is at least ten ticks, so there is no election during
-/// the tests that use it.
+/// The tick length. An election timeout is at least ten ticks, so no election occurs during the
+/// tests that use this value.
 const SLOW: Duration = Duration::from_secs(1);
 
-/// The time after which `quit` gives up in these tests.
+/// The timeout for `quit` in these tests.
 const SHORT: Duration = Duration::from_millis(500);
 
 /// The others commit the removal, but the departing node receives neither the position of its
@@ -29,7 +29,7 @@ async fn a_node_that_misses_its_removal_learns_about_it() {
         !states[&leader].peers.contains_key(&follower),
         "{states:#?}"
     );
-    // Its own log does not tell the node about its removal.
+    // The node's own log does not show that it was removed.
     assert!(
         states[&follower].peers.contains_key(&follower),
         "{states:#?}"
@@ -59,8 +59,8 @@ async fn a_node_without_any_answer_does_not_report_that_it_has_left() {
     cluster.leader(&[1, 2, 3]).await;
 }
 
-/// One member has not applied the change that adds node 4. So its answer that node 4 is not a
-/// member proves nothing.
+/// One member has not applied the change that adds node 4, so its claim that node 4 is not a member
+/// proves nothing.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_member_that_lags_behind_cannot_confirm_a_removal() {
     let (mut cluster, mut network) = Cluster::behind_proxies_with(SLOW).await;

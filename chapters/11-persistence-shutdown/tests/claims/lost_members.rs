@@ -65,7 +65,7 @@ fn only_a_lost_member_is_removed_unless_the_user_insists() {
     assert!(refused(&mut nodes[1], "remove 2").contains("cannot remove itself"));
     assert!(refused(&mut nodes[1], "remove 9").contains("is not a member"));
 
-    // The leader can be removed too. It learns about its removal and ends.
+    // The leader can be removed too. It learns of its removal and exits.
     nodes[1].type_line("remove 1 anyway");
     nodes[1].rest_of_line("removed node 1; members 2 3");
     let (status, _) = nodes[0].ended();
@@ -105,7 +105,7 @@ fn a_removed_node_that_returns_is_told_that_the_removal_is_final() {
     );
 }
 
-/// The node was suspended, as with `kill -STOP`, and receives no log that contains its removal.
+/// The node is suspended with `kill -STOP`, so it never receives the entry that removes it.
 #[cfg(unix)]
 #[test]
 fn a_removed_node_that_is_still_running_is_told_too() {
@@ -143,7 +143,7 @@ fn a_node_that_has_left_and_lost_its_directory_cannot_have_its_old_id() {
     first.until_sum(2 + 4 + 8);
 }
 
-/// The ids of the members, according to this node.
+/// The member ids, as seen by this node.
 fn members(node: &mut Node) -> Vec<String> {
     let status = node.status();
     let peers = status["peers"].as_object().expect("a map");
