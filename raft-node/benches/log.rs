@@ -1,5 +1,5 @@
-//! Measures the log in isolation: whether the duration of a write depends on the length of the log,
-//! and how long recovery takes.
+//! Measures the log in isolation: whether write latency depends on the length of the log, and how
+//! long recovery takes.
 //!
 //! `cargo bench -p raft-node --bench log` needs 2 GB of disk space in the working directory.
 
@@ -41,7 +41,7 @@ fn log_with(length: Index, directory: &RealDirectory) -> Result<Log, Box<dyn std
     Ok(log)
 }
 
-/// The average duration of a durable write of one entry.
+/// Returns the mean time to append and sync one entry.
 fn write_time(log: &mut Log) -> Result<Duration, Box<dyn std::error::Error>> {
     let began = Instant::now();
     for _ in 0..WRITES {
@@ -57,7 +57,7 @@ fn median(mut times: Vec<Duration>) -> Duration {
 }
 
 fn main() -> Result<(), Box<dyn std::error::Error>> {
-    // Not in the system's temporary directory, which may be in memory.
+    // Avoid the system's temporary directory, which may be in memory.
     let place = tempfile::tempdir_in(".")?;
     let directory = |name: &str| RealDirectory::open(&place.path().join(name));
     let mut short = log_with(SHORT, &directory("short")?)?;

@@ -1,4 +1,4 @@
-//! Measures how a new member receives a large state.
+//! Measures the time and memory that it takes to send a large snapshot to a new member.
 //!
 //! `cargo bench -p raft-node --bench snapshot -- GIGABYTES`, 1 by default. The new member is a
 //! separate process, so that its memory use can be measured (on Linux).
@@ -16,7 +16,7 @@ const PIECE: usize = 64 << 10;
 /// The first segment of a log. It is removed once a snapshot has replaced it.
 const FIRST_SEGMENT: &str = "000000000001.log";
 
-/// A state of the given length in bytes. It is never in memory: each byte is computed from its
+/// A state of the given length in bytes. It is never held in memory: each byte is computed from its
 /// offset.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Large(u64);

@@ -95,7 +95,7 @@ fn parse_options(arguments: impl Iterator<Item = String>) -> Result<Option<Optio
     Ok(Some(options))
 }
 
-/// Runs the seeds on all processors. Returns the lowest seed that fails.
+/// Runs the seeds on all cores. Returns the totals, and the failure with the lowest seed, if any.
 fn search(options: &Options) -> (Tally, Option<Broken>) {
     let next = AtomicU64::new(options.seeds.start);
     let found = Mutex::new((Tally::default(), None::<Broken>));

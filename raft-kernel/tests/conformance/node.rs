@@ -1,4 +1,4 @@
-//! A node of the environment: an engine, its storage, and the work for its two threads.
+//! A node in the test environment: an engine, its storage, and its append and apply queues.
 
 use std::collections::VecDeque;
 use std::ops::Range;
@@ -11,8 +11,8 @@ use raft_kernel::{
 
 use super::rendering::VERSION_1;
 
-/// A storage in memory, and all previous states of the node's state machine. A follower that needs
-/// a snapshot receives the latest state.
+/// In-memory storage that also keeps every past state of the node's state machine. A follower that
+/// needs a snapshot receives the latest state.
 #[derive(Clone, Default)]
 pub(crate) struct HistoryStorage {
     pub(crate) memory: MemoryStorage,
@@ -131,8 +131,8 @@ impl Node {
         Ok(node)
     }
 
-    /// Returns the node after a crash. Work that was not written or applied is lost, but the state
-    /// machine is not.
+    /// Returns the node as restarted after a crash. Queued writes and applies are lost, but the
+    /// state machine survives.
     pub(crate) fn restarted(&self) -> Result<Self, Error> {
         let compacted = self.storage.memory.first_index().unwrap_or(1) - 1;
         let config = Config {
@@ -210,7 +210,7 @@ impl Node {
         let memory = &self.storage.memory;
         let state = self.storage.state_at(index);
         match memory.create_snapshot(index, state.conf_state, state.data) {
-            // If the snapshot is out of date, there is a later one, which is sufficient.
+            // `SnapshotOutOfDate` means that an existing snapshot already covers `index`.
             Ok(_) | Err(StorageError::SnapshotOutOfDate) => {}
             Err(error) => return Err(storage_text(&error)),
         }
@@ -218,7 +218,7 @@ impl Node {
     }
 }
 
-/// Returns etcd's storage error.
+/// Formats a storage error with etcd's wording.
 pub(crate) fn storage_text(error: &StorageError<std::convert::Infallible>) -> String {
     match error {
         StorageError::Compacted => "requested index is unavailable due to compaction".to_owned(),

@@ -1,9 +1,9 @@
 //! The commands of quorum scripts, which print the commit index and the result of a vote for
 //! majorities and joint majorities.
 //!
-//! In addition to the output, each case checks three laws. The result does not change if the two
-//! halves of a joint configuration are exchanged, if a configuration is joined with itself, or if
-//! it is joined with an empty one.
+//! Besides the output, the cases check three invariants. The result must not change if the two
+//! halves of a joint configuration are swapped, if a configuration is joined with itself, or if it
+//! is joined with an empty one.
 
 use std::collections::BTreeMap;
 use std::fmt::{Debug, Write as _};
@@ -88,8 +88,8 @@ fn configuration(case: &Case) -> Result<(JointConfig, bool), String> {
     Ok((config, is_joint))
 }
 
-/// Returns the values of `key` for the voters in `cfg` and then in `cfgj`, without repeating a
-/// voter. `_` stands for a missing value.
+/// Maps the voters to the values of `key`, in order: first those in `cfg`, then those that are only
+/// in `cfgj`. `_` stands for a missing value.
 fn known_of<T>(
     case: &Case,
     config: &JointConfig,

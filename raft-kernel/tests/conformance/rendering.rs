@@ -9,8 +9,8 @@ use raft_kernel::{
 
 use super::wire::Wire;
 
-/// Marks a configuration change in the older of etcd's two formats, `EntryConfChange`, which has only
-/// one step. The engine itself has a single format.
+/// Marks a configuration change in the older of etcd's two formats, `EntryConfChange`, which holds
+/// a single change. The engine itself has only one format.
 pub(crate) const VERSION_1: &[u8] = b"v1";
 
 pub(crate) fn entry(entry: &Entry) -> String {

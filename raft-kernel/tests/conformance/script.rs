@@ -13,7 +13,7 @@
 //! up to `----` are the input, and the lines up to the next blank line are the expected output. An
 //! output with blank lines is enclosed in double `----` lines.
 
-// Two test programs share this file, and neither of them uses all of it.
+// Two test binaries share this file, and neither uses all of it.
 #![allow(dead_code)]
 
 use std::ops::Range;
@@ -28,7 +28,7 @@ pub(crate) struct Script {
 
 /// A command and its expected output.
 pub(crate) struct Case {
-    /// The line number of the directive, starting with 1.
+    /// The one-based line number of the directive.
     pub(crate) line: usize,
     /// The directive with its continuation lines joined.
     pub(crate) directive: String,
@@ -77,7 +77,7 @@ impl Script {
         }
     }
 
-    /// Returns the text of the file with the given outputs, one per case.
+    /// Returns the text of the file with the expected outputs replaced by `outputs`, one per case.
     pub(crate) fn with_outputs(&self, outputs: &[Vec<String>]) -> String {
         let mut text = Vec::new();
         let mut copied = 0;

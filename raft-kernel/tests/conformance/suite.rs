@@ -2,9 +2,9 @@
 //!
 //! The scripts of etcd-io/raft are read from the directory in the environment variable
 //! `ETCD_RAFT_DIR`, for example a clone of <https://github.com/etcd-io/raft>. If the variable is
-//! not set, the tests that need these scripts say so and pass.
+//! not set, the tests that need these scripts print "skipped" and pass.
 
-// Two test programs share this file, and neither of them uses all of it.
+// Two test binaries share this file, and neither uses all of it.
 #![allow(dead_code)]
 
 use std::io::Write;
@@ -12,8 +12,8 @@ use std::path::{Path, PathBuf};
 
 use super::script::{Case, Script};
 
-/// Runs the scripts in a directory of etcd-io/raft. `new_interpreter` is called for each file, and
-/// its result runs the commands of that file.
+/// Runs the scripts in a directory of etcd-io/raft. Each file is run by a fresh interpreter from
+/// `new_interpreter`.
 pub(crate) fn run_etcd_scripts<A>(
     folder: &str,
     compare: impl Fn(&Script, A) -> Result<(), String>,
@@ -35,10 +35,10 @@ pub(crate) fn run_etcd_scripts<A>(
     run_all(&paths, compare, new_interpreter);
 }
 
-/// Prints a line for the person who runs the tests. The test framework hides the output of
-/// `println!` if a test passes, but the names of skipped and completed scripts should be visible.
+/// Prints a line that the test harness does not capture. It hides `println!` output when a test
+/// passes, but the names of skipped and completed scripts should be visible.
 fn say(line: &str) {
-    // If the output is closed, only this line is lost.
+    // Ignore errors: a closed stdout should not fail the test.
     let _ = writeln!(std::io::stdout(), "{line}");
 }
 
@@ -77,8 +77,8 @@ pub(crate) fn run_all<A>(
     );
 }
 
-/// Compares the behaviour: all lines except log messages, because the engine reports events where
-/// etcd's library writes to its log.
+/// Compares all lines except log messages, because the engine reports events instead of logging as
+/// etcd's library does.
 pub(crate) fn same_behaviour(
     script: &Script,
     answer: impl FnMut(&Case) -> String,
@@ -94,8 +94,8 @@ pub(crate) fn same_lines(
     same(script, |_| true, answer)
 }
 
-/// Compares the outputs up to the first difference. After that, the nodes are no longer in the
-/// state that the script expects.
+/// Compares the outputs and stops at the first difference, because from then on the nodes are no
+/// longer in the state that the script expects.
 fn same(
     script: &Script,
     counts: impl Fn(&str) -> bool,
@@ -145,12 +145,12 @@ pub(crate) fn same_changes(
 fn changes_by_node(lines: &[String]) -> Vec<&str> {
     let lines = lines.iter().map(String::as_str);
     let mut changes: Vec<&str> = lines.filter(|line| is_change(line)).collect();
-    // The sort is stable, so the order of each node's lines does not change.
+    // The sort is stable, so each node's lines stay in order.
     changes.sort_by_key(|line| line.split_whitespace().nth(1));
     changes
 }
 
-/// Returns the lines to compare. The `ok` of a command without any other output does not count.
+/// Returns the lines to compare. A lone `ok` counts as no output.
 pub(crate) fn picked<'a>(
     lines: impl Iterator<Item = &'a str>,
     counts: impl Fn(&str) -> bool,

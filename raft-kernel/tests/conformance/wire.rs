@@ -97,7 +97,7 @@ impl Wire {
         }
     }
 
-    /// Converts a message to another node or to the node itself.
+    /// Converts an engine message, whether it is addressed to a peer or to its own sender.
     pub(crate) fn message(message: &Message) -> Self {
         use MessageBody as Body;
         let kind = kind(&message.body);

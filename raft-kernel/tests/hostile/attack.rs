@@ -1,8 +1,8 @@
 //! An attack on a cluster of three nodes.
 //!
 //! The nodes elect leaders, replicate entries and change their configuration, so that the attack
-//! covers every state of the engine. Some of their messages are modified, repeated or delayed, and
-//! others are invented.
+//! covers every state of the engine. Some of their messages are modified, duplicated or delayed,
+//! and others are forged.
 
 use std::collections::VecDeque;
 
@@ -20,12 +20,12 @@ use super::victim::{Environment, Victim};
 pub(crate) struct Tally {
     /// Messages from a node that were delivered unchanged.
     pub(crate) faithful: u64,
-    /// Messages from a node that were delivered modified, repeatedly, late, or with another sender
-    /// or recipient.
+    /// Messages from a node that were modified, duplicated, delayed, or given a different sender or
+    /// recipient.
     pub(crate) mutated: u64,
-    /// Messages that no node has sent.
+    /// Forged messages, which no node sent.
     pub(crate) invented: u64,
-    /// The number of messages of these three kinds that a node refused with an error.
+    /// Messages of any of the three kinds above that a node rejected with an error.
     pub(crate) refused: u64,
     /// Other inputs: ticks, proposals and acknowledgements.
     pub(crate) others: u64,
@@ -45,7 +45,7 @@ impl Tally {
     }
 }
 
-/// The length of an attack, and the probabilities of its steps in percent.
+/// The number of steps in an attack, and the probability of each kind of step, in percent.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Profile {
     pub(crate) steps: u32,
@@ -89,7 +89,7 @@ pub(crate) struct Attack {
 }
 
 impl Attack {
-    /// Creates an attack. A failure reports `name`, which should say how to repeat the run.
+    /// Creates an attack. A failure reports `name`, which should say how to reproduce the run.
     pub(crate) fn new(mut choices: Choices, name: String) -> Self {
         let profile = Profile::drawn(&mut choices);
         let environment = match choices.below(6) {
@@ -120,7 +120,7 @@ impl Attack {
         }
     }
 
-    /// Runs until the attack reaches its length, or no random choices are left.
+    /// Runs `profile.steps` steps, or fewer if the random choices run out.
     pub(crate) fn run(mut self) -> Tally {
         while self.step < self.profile.steps && !self.choices.are_exhausted() {
             self.step += 1;
@@ -191,8 +191,7 @@ impl Attack {
         }
     }
 
-    /// Delivers a recent message again, with or without modifications, and sometimes to another
-    /// node.
+    /// Replays a recent message, possibly modified, and sometimes to a different node.
     fn deliver_mutated(&mut self, place: usize) {
         if self.past.is_empty() {
             return self.deliver();
@@ -313,8 +312,8 @@ fn storage(founding: Option<Snapshot>) -> MemoryStorage {
     storage
 }
 
-/// Returns `true` if a node that follows the protocol could send this message. The sender is the
-/// node itself, except for read requests that it forwards.
+/// Returns `true` if a node that follows the protocol could send this message. The sender must be
+/// the node itself, except in a forwarded read request.
 pub(crate) fn is_plausible(victim: &Victim, message: &Message) -> bool {
     let own = message.from == victim.config.id;
     let passed_on = matches!(message.body, MessageBody::ReadIndex { .. });

@@ -1,4 +1,4 @@
-//! A correct caller, for tests of faulty messages.
+//! A well-behaved caller, for tests that send faulty messages.
 
 use raft_kernel::{MemoryStorage, RawNode, Ready};
 

@@ -29,7 +29,8 @@ impl Choices {
         matches!(self, Choices::Taped { tape, used } if *used >= tape.len())
     }
 
-    /// Returns the next `bytes` bytes as a number. With a seed, returns any number.
+    /// Returns the next `bytes` bytes as a number. A seeded source ignores `bytes` and returns an
+    /// arbitrary `u64`.
     fn draw(&mut self, bytes: usize) -> u64 {
         match self {
             Choices::Seeded(state) => {
@@ -49,7 +50,7 @@ impl Choices {
         }
     }
 
-    /// Returns any number.
+    /// Returns an arbitrary `u64`.
     pub(crate) fn number(&mut self) -> u64 {
         self.draw(8)
     }
@@ -64,7 +65,7 @@ impl Choices {
         self.draw(bytes) % bound
     }
 
-    /// Returns a position in a list, which must not be empty.
+    /// Returns a random index into a list of length `len`, which must not be 0.
     pub(crate) fn place(&mut self, len: usize) -> usize {
         usize::try_from(self.below(len as u64)).expect("a list fits into memory")
     }

@@ -1,4 +1,4 @@
-//! A storage that can return wrong data.
+//! Storage that can return incorrect data.
 
 use std::cell::RefCell;
 use std::convert::Infallible;
@@ -14,7 +14,7 @@ use super::choices::Choices;
 use super::shapes;
 use super::values::View;
 
-/// A storage in memory that returns wrong data with the configured probability.
+/// In-memory storage that returns incorrect data with a configurable probability.
 #[derive(Clone, Debug)]
 pub(crate) struct DoubtfulStorage {
     pub(crate) truth: MemoryStorage,
@@ -28,7 +28,7 @@ struct Lies {
 }
 
 impl DoubtfulStorage {
-    /// Creates a storage that initially returns correct data.
+    /// Wraps `truth`. The data stays correct until `lie` is called.
     pub(crate) fn new(truth: MemoryStorage, seed: u64) -> Self {
         let choices = Choices::seeded(seed);
         let lies = Lies {

@@ -6,7 +6,7 @@ use super::choices::Choices;
 use super::shapes;
 use super::values::View;
 
-/// Creates a random message with any kind of content.
+/// Creates a random message of any type.
 pub(crate) fn arbitrary(choices: &mut Choices, view: &View) -> Message {
     let to = if choices.percent(3) {
         view.node(choices)
@@ -118,7 +118,7 @@ fn outcome(choices: &mut Choices, view: &View) -> AppendOutcome {
     }
 }
 
-/// Changes one property of a message.
+/// Mutates one field of a message.
 pub(crate) fn mutate(choices: &mut Choices, view: &View, message: &mut Message) {
     match choices.below(10) {
         0 => message.from = view.node(choices),

@@ -152,7 +152,7 @@ impl Attack {
     }
 }
 
-/// Creates a `Ready` of a node in another cluster.
+/// Creates a `Ready` that belongs to a node in another cluster.
 fn foreign_ready() -> Ready {
     let stranger = Config::new(77);
     let stranger = RawNode::new(&stranger, MemoryStorage::new());
@@ -178,10 +178,10 @@ fn give_foreign(victim: &mut Victim) {
 /// Violates a rule of the API.
 fn violate_rule(victim: &mut Victim, how: u64) {
     match how {
-        // Acknowledgements in the wrong order.
+        // Out-of-order acknowledgements.
         0 if !victim.written.is_empty() => victim.written.rotate_left(1),
         1 if !victim.applies.is_empty() => victim.applies.rotate_left(1),
-        // Writes in the wrong order.
+        // Out-of-order writes.
         2 if !victim.appends.is_empty() => victim.appends.rotate_left(1),
         // An acknowledgement that is never sent.
         3 => drop(victim.written.pop_front()),

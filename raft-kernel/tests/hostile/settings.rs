@@ -1,4 +1,4 @@
-//! The settings of the nodes in an attack. They cover both values of every switch in `Config`, and
+//! The settings of the nodes in an attack. They cover both values of every flag in `Config`, and
 //! limits that are small enough to be reached.
 
 use raft_kernel::{Config, InflightLimit, NodeId, ReadMode, StorageWrites, WriteTimeout};

@@ -133,7 +133,7 @@ pub(crate) fn conf_state(choices: &mut Choices, view: &View) -> ConfState {
         };
     }
     if choices.percent(60) {
-        // A joint configuration, which is inconsistent in about half of all cases.
+        // A joint configuration, which is inconsistent about half the time.
         let mut some = || members(choices.below(16), 1);
         return ConfState {
             voters: some(),

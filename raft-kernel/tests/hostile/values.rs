@@ -1,4 +1,4 @@
-//! Random numbers that are likely to cause problems, such as the limits of ranges.
+//! Random numbers that are likely to cause problems, such as boundary values.
 
 use raft_kernel::{Index, MAX_INDEX, MAX_TERM, NodeId, ReadId, Term};
 

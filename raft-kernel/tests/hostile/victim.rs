@@ -36,7 +36,7 @@ pub(crate) struct Victim {
     pub(crate) appends: VecDeque<AppendWork>,
     pub(crate) written: VecDeque<AppendAck>,
     pub(crate) applies: VecDeque<ApplyWork>,
-    /// The last entry that the state machine has applied.
+    /// The index of the last entry that the state machine has applied.
     pub(crate) machine: Index,
     witness: Witness,
 }
@@ -263,8 +263,8 @@ impl Victim {
         }
     }
 
-    /// Creates a snapshot of the state machine, and compacts the log except for the last `keep`
-    /// entries before it.
+    /// Creates a snapshot of the state machine, and compacts the log, keeping the last `keep`
+    /// entries that the snapshot covers.
     pub(crate) fn compact(&mut self, keep: u64) {
         let conf_state: ConfState = self.node.status().config.conf_state();
         let truth = &self.storage.truth;
@@ -274,7 +274,7 @@ impl Victim {
         }
     }
 
-    /// Crashes the node, and restarts it from the state that was written.
+    /// Crashes the node, and restarts it from its persisted state.
     pub(crate) fn restart(&mut self, choices: &mut Choices) {
         self.held = None;
         self.appends.clear();
@@ -306,7 +306,7 @@ impl Victim {
             started => started,
         };
         self.node = attempt.unwrap_or_else(|_| {
-            // Wrong data has been persisted, so start with an empty storage.
+            // Incorrect data has been persisted, so start over with empty storage.
             self.config.applied = 0;
             self.storage = DoubtfulStorage::new(MemoryStorage::new(), self.config.seed);
             RawNode::new(&self.config, self.storage.clone()).expect("an empty storage")

@@ -1,8 +1,8 @@
 //! The properties of a node that must hold after every input.
 //!
-//! A lying node can break the consistency between nodes, and no other node can prevent that. But
-//! each node must remain consistent with itself: it never takes back a promise, a committed entry
-//! or an entry that it has handed out.
+//! A lying node can make the nodes disagree, and no other node can prevent that. But each node must
+//! remain self-consistent: it never retracts a promise, a committed entry or an entry that it has
+//! handed out.
 
 use std::collections::BTreeMap;
 
@@ -121,7 +121,7 @@ impl Witness {
         }
     }
 
-    /// The number of messages in a `Ready` is limited by the number of inputs.
+    /// Checks that the number of messages in a `Ready` is bounded by the number of inputs.
     fn check_messages(&mut self, ready: &Ready) {
         // An input can fill the window of one follower, cause a few messages to every node, and
         // answer all pending reads.

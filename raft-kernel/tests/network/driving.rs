@@ -5,7 +5,7 @@ use raft_kernel::{Message, NodeId};
 use super::Network;
 
 impl Network {
-    /// Checks the guarantees of Raft after an input to the node.
+    /// Checks Raft's guarantees after the node has received an input.
     pub(super) fn observe(&mut self, id: NodeId) {
         if let Some(server) = self.servers.get(&id) {
             self.observer.saw(server);
@@ -21,7 +21,7 @@ impl Network {
         self.observe(id);
     }
 
-    /// Processes a `Ready` of the node. Returns `false` if there was none.
+    /// Processes the node's next `Ready`. Returns `false` if there was none.
     pub(crate) fn turn(&mut self, id: NodeId) -> bool {
         let server = self.servers.get_mut(&id).expect("a server of the test");
         let Some(messages) = server.turn(&mut self.observer) else {
@@ -66,7 +66,7 @@ impl Network {
         true
     }
 
-    /// Processes all work of a node, except for writes and entries that the test holds back.
+    /// Processes all of a node's work, except for writes and entries that the test holds back.
     pub(crate) fn work(&mut self, id: NodeId) -> bool {
         let mut worked = false;
         while self.work_once(id) {

@@ -1,4 +1,4 @@
-//! Initial settings and storages.
+//! Initial settings and storage contents.
 
 use raft_kernel::{
     ConfState, Config, Entry, HardState, MemoryStorage, NodeId, Snapshot, StorageWrites, Term,
@@ -6,7 +6,8 @@ use raft_kernel::{
 
 use super::words;
 
-/// Returns the settings of most tests: Raft as in the paper, without pre-vote and check quorum.
+/// Returns the settings that most tests use: Raft as in the paper, with no pre-vote or check
+/// quorum.
 pub(crate) fn plain(id: NodeId) -> Config {
     Config {
         pre_vote: false,
@@ -40,7 +41,7 @@ pub(crate) fn founded(conf_state: ConfState) -> MemoryStorage {
 }
 
 /// Creates the storage of a member whose log contains commands with the given terms, starting at
-/// index 2. The node is in the last of these terms.
+/// index 2. The node's current term is the last of these.
 pub(crate) fn with_log(conf_state: ConfState, terms: &[Term]) -> MemoryStorage {
     let storage = founded(conf_state);
     let entries: Vec<Entry> = terms

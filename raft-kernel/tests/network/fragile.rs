@@ -1,4 +1,4 @@
-//! A storage that fails at a chosen call.
+//! Storage that starts failing at a chosen call.
 
 use std::fmt;
 use std::ops::Range;
@@ -23,13 +23,13 @@ impl std::error::Error for BrokenDisk {}
 
 type Answer<T> = Result<T, StorageError<BrokenDisk>>;
 
-/// A storage that works until the chosen call, and fails from then on.
+/// Storage that works until the chosen call, and fails from then on.
 #[derive(Clone, Debug)]
 pub(crate) struct Fragile {
     pub(crate) memory: MemoryStorage,
     /// The number of calls that will still succeed.
     left: Arc<AtomicUsize>,
-    /// Whether the storage returns no entries, although it has some.
+    /// Whether reads return no entries, even if the log has some.
     returns_nothing: Arc<AtomicBool>,
     /// The index up to which another thread compacts the log before the next entries are read.
     compact_before_read: Arc<AtomicU64>,
@@ -46,7 +46,7 @@ impl Fragile {
         }
     }
 
-    /// Makes the storage return no entries from now on, although it has some.
+    /// Makes all later reads return no entries, even if the log has some.
     pub(crate) fn return_no_entries(&self) {
         self.returns_nothing.store(true, Ordering::Relaxed);
     }

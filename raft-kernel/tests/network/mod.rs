@@ -1,9 +1,9 @@
-//! A cluster in memory for tests. All runs are reproducible, and there is no real clock.
+//! An in-memory cluster for tests. All runs are reproducible, and there is no real clock.
 //!
 //! A cluster starts from a snapshot at index 1 of term 1 that contains the voters. So the first
 //! election is for term 2, and the first entry of its leader has index 2.
 
-#![allow(dead_code)] // Each test crate uses a part of it.
+#![allow(dead_code)] // Each test crate uses only part of this module.
 
 mod driving;
 mod founding;
@@ -40,9 +40,9 @@ pub(crate) struct Network {
     drops: Option<Predicate>,
     /// All messages that were lost.
     pub(crate) lost: Vec<Message>,
-    /// The errors for messages that nodes refused.
+    /// The errors that nodes returned when they rejected a message.
     pub(crate) refused: Vec<Error>,
-    /// The command that repeats this run, for failure messages.
+    /// The command that reproduces this run, for failure messages.
     pub(crate) replay: String,
 }
 
@@ -80,7 +80,7 @@ impl Network {
         Self::founded_as(&conf_state, (1..=learner).map(plain))
     }
 
-    /// Creates a cluster with the given settings. Nodes that are not in `conf_state` start with an
+    /// Creates a cluster with the given settings. Nodes that are not in `conf_state` start with
     /// empty storage, and can join later.
     pub(crate) fn founded_as(
         conf_state: &ConfState,
@@ -159,7 +159,7 @@ impl Network {
         self.server(id).shadow.terms()
     }
 
-    /// Returns the events of the node since the last call.
+    /// Returns the node's events since the last call.
     pub(crate) fn take_events(&mut self, id: NodeId) -> Vec<Event> {
         self.server(id).take_events()
     }
@@ -211,7 +211,7 @@ impl Network {
         }
     }
 
-    /// Ends all network faults, so no more messages are lost.
+    /// Clears all network faults, so no more messages are lost.
     pub(crate) fn heal(&mut self) {
         self.cut.clear();
         self.drops = None;
@@ -229,7 +229,7 @@ impl Network {
         self.observe(id);
     }
 
-    /// Advances the clock of every running node by `ticks`, and processes everything after each
+    /// Advances the clock of every running node by `ticks`, and lets the cluster settle after each
     /// tick.
     pub(crate) fn tick_all(&mut self, ticks: u32) {
         for _ in 0..ticks {
@@ -242,7 +242,7 @@ impl Network {
         }
     }
 
-    /// Starts an election on a node, and processes everything.
+    /// Starts an election on a node, and lets the cluster settle.
     pub(crate) fn campaign(&mut self, id: NodeId) {
         self.node(id).campaign().expect("a campaign");
         self.observe(id);
@@ -255,7 +255,7 @@ impl Network {
         assert_eq!(self.role(id), Role::Leader, "n{id} was not elected");
     }
 
-    /// Proposes a command, and processes everything.
+    /// Proposes a command, and lets the cluster settle.
     pub(crate) fn propose(&mut self, id: NodeId, command: &'static str) -> Proposed {
         let proposed = self
             .node(id)

@@ -1,5 +1,5 @@
-//! The guarantees of Raft (paper, figure 3), checked from outside: based on what the nodes send,
-//! write and apply, regardless of their internal state.
+//! Checks Raft's guarantees (paper, figure 3) from the outside, using what the nodes send, write
+//! and apply rather than their internal state.
 
 use std::collections::BTreeMap;
 
@@ -21,8 +21,8 @@ pub(crate) struct Observer {
     pub(crate) committed: BTreeMap<Index, Committed>,
     configurations: BTreeMap<Index, ConfState>,
     nodes: BTreeMap<NodeId, Seen>,
-    /// The last entry that the founders of the cluster wrote. Up to this index, their configuration
-    /// is ahead of what they have applied.
+    /// The index of the last entry that the cluster's founding members wrote. Up to this index,
+    /// their configuration is ahead of what they have applied.
     pub(crate) founded_up_to: Index,
 }
 

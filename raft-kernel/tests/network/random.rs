@@ -1,4 +1,4 @@
-//! A random number generator with reproducible results.
+//! A deterministic random number generator.
 
 /// The `SplitMix64` generator (Steele, Lea and Flood, 2014).
 pub(crate) struct Random(u64);
@@ -21,7 +21,7 @@ impl Random {
         (self.next() >> 11) % bound
     }
 
-    /// Returns a position in a list, which must not be empty.
+    /// Returns a random index into a list of length `len`, which must not be 0.
     pub(crate) fn place(&mut self, len: usize) -> usize {
         usize::try_from(self.below(len as u64)).expect("a list fits into memory")
     }

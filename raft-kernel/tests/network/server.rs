@@ -25,7 +25,8 @@ pub(crate) struct Server {
     pub(crate) node: Option<RawNode<MemoryStorage>>,
     pub(crate) machine: Machine,
     pub(crate) shadow: Shadow,
-    /// The number of starts. Some checks treat a restarted node as a different node.
+    /// How many times the server has started. Some checks treat a restarted node as a different
+    /// node.
     pub(crate) starts: u32,
     pub(crate) appends: VecDeque<AppendWork>,
     /// Writes that are complete but not acknowledged yet.
@@ -79,7 +80,7 @@ impl Server {
         self.config.storage_writes == StorageWrites::Asynchronous
     }
 
-    /// Stops the server, whatever it is doing.
+    /// Stops the server abruptly, discarding its pending work.
     pub(crate) fn crash(&mut self) {
         self.node = None;
         self.appends.clear();
@@ -227,8 +228,9 @@ impl Server {
         Some(())
     }
 
-    /// Creates a snapshot of the state machine, and compacts the log except for the last `keep`
-    /// entries before it. Does nothing if no entry was applied since the last snapshot.
+    /// Creates a snapshot of the state machine, and compacts the log, keeping the last `keep`
+    /// entries that the snapshot covers. Does nothing if no entry was applied since the last
+    /// snapshot.
     pub(crate) fn compact(&mut self, keep: u64) {
         let index = self.machine.applied;
         let data = self.machine.snapshot_data();

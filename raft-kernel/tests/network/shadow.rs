@@ -1,4 +1,4 @@
-//! The log of a node according to its `Ready`s, whether it is durable or not.
+//! A node's log as reconstructed from its `Ready`s, including entries that are not durable yet.
 
 use std::collections::BTreeMap;
 
@@ -25,7 +25,7 @@ impl Shadow {
         Shadow { base, entries }
     }
 
-    /// Adds what a `Ready` is going to write.
+    /// Updates the log with the snapshot and entries that a `Ready` is about to write.
     pub(crate) fn follow(&mut self, ready: &Ready) {
         if let Some(snapshot) = &ready.append.snapshot {
             self.base = (snapshot.index, snapshot.term);

@@ -1,4 +1,4 @@
-//! Short functions that create messages and entries, for tests that play the other nodes.
+//! Shorthand constructors for messages and entries, for tests that stand in for a node's peers.
 
 use bytes::Bytes;
 use raft_kernel::{
@@ -61,7 +61,7 @@ fn outcome(granted: bool) -> VoteOutcome {
     }
 }
 
-/// Creates an append with entries that follow the entry (`prev_index`, `prev_term`).
+/// Creates an `AppendEntries` whose entries follow the entry (`prev_index`, `prev_term`).
 pub(crate) fn append(
     (prev_index, prev_term): (Index, Term),
     commit: Index,

@@ -19,7 +19,7 @@ use trace::Writer;
 
 const NODES: u64 = 3;
 
-/// The size of a disk's sector, and of the header of a log file.
+/// The size of a disk sector, and of a log file's header.
 const SECTOR: usize = 512;
 
 /// The first bytes of each frame in a log file.
@@ -134,7 +134,7 @@ fn run(seed: u64, out: &mut dyn Write) -> Result<Option<Violation>> {
     let stored = story.cluster.log_range(victim)?.1;
     story.inject_fault(victim, fault, &mut choices)?;
     match story.cluster.restart(victim) {
-        // It is correct to refuse to start with a damaged log.
+        // A node is right to refuse to start if its log is damaged.
         Err(why) if fault != Fault::Power => {
             story.note(victim, &format!("refuses to start: {}", why.why))?;
             return Ok(None);
@@ -188,7 +188,7 @@ impl<W: Write> Story<W> {
         Ok(Some(Violation { property, seen }))
     }
 
-    /// A client sends a command to node 1, which leads, and gets its answer.
+    /// Sends a client command to node 1, the leader, and runs until it is answered.
     fn command(&mut self, add: u64) -> Result<()> {
         let request = self.cluster.propose(1, &add)?;
         self.note(1, &format!("a client sends: add {add}"))?;
@@ -205,7 +205,7 @@ impl<W: Write> Story<W> {
         self.note(1, &format!("answers: the sum is {sum}"))
     }
 
-    /// Simulates a power failure of a node. For the other faults, also damages its log.
+    /// Simulates a power failure on a node. For the other faults, also damages its log.
     fn inject_fault(&mut self, id: NodeId, fault: Fault, choices: &mut Choices) -> Result<()> {
         let is_written = choices.below(2) == 1;
         self.cluster.lose_power(id, &mut || is_written)?;

@@ -31,7 +31,7 @@ async fn a_node_that_lost_its_directory_does_not_create_a_second_cluster() {
     );
     two.stop().await;
 
-    // Both nodes restart, and the second node does not answer the initial request.
+    // Both nodes restart, and the second node drops the first connection without answering.
     let second = async {
         let network = site.network();
         let (mut starting, _) = network.listen("two:1").await.expect("nobody else listens");

@@ -224,7 +224,7 @@ async fn the_largest_command_and_a_larger_output_reach_all_nodes() {
     use raft_node::StateMachine;
     use serde::{Deserialize, Serialize};
 
-    /// Answers with everything that it was ever sent.
+    /// Returns the concatenation of all commands so far.
     #[derive(Default, Serialize, Deserialize)]
     struct All(String);
     impl StateMachine for All {
@@ -398,7 +398,7 @@ async fn a_node_whose_state_machine_panics_stops_and_says_so() {
         .await
         .expect("it creates a cluster");
     let read = node.read(|_| panic!("a mistake of the user")).await;
-    // Printing the backtrace may take longer than the read waits.
+    // Accept any reason: the read may time out while the backtrace is being printed.
     assert!(matches!(read, Err(Error::NotDone(_))), "{read:?}");
     let why = node.stopped_because().await;
     assert!(why.contains("panicked"), "{why}");

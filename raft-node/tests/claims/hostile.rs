@@ -36,9 +36,9 @@ async fn invalid_input_does_not_stop_a_node() {
         Vec::new(),
         b"GET / HTTP/1.1\r\nHost: a\r\n\r\n".to_vec(),
         vec![0xff; 100_000],
-        // A hello that is announced but never arrives.
+        // A truncated hello: the length prefix says 100 bytes, but only four follow.
         vec![100, 0, 0, 0, b'R', b'S', b'R', b'N'],
-        // The right magic bytes, but another version.
+        // The right magic bytes, but the wrong version.
         [&[6, 0, 0, 0][..], b"RSRN", &[9, 9]].concat(),
         // The right version, but invalid contents.
         [&[38, 0, 0, 0][..], b"RSRN", &[1, 0], &[0xee; 32]].concat(),

@@ -18,7 +18,7 @@ use crate::own_state::OwnList;
 /// How long a node may take to answer if nothing is wrong.
 const DEADLINE: Duration = Duration::from_secs(60);
 
-/// A node in a separate process: this test program, started again to run only this test.
+/// A node in a separate process: the test binary, re-executed to run only this test.
 #[test]
 #[ignore = "started by the other tests"]
 fn node_process() {

@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use tempfile::TempDir;
 use tokio::time::{Instant, sleep};
 
-/// Everything that was added, in order.
+/// A state machine that appends each command to a list.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct List(pub(crate) Vec<u64>);
 
@@ -51,7 +51,7 @@ impl Site {
         self.node_with(name)
     }
 
-    /// Configures a node with another state machine.
+    /// Configures a node with a state machine other than `List`.
     pub(crate) fn node_with<M: Machine>(&self, name: &str) -> Builder<M, MemoryTransport> {
         Node::open(self.directory(name))
             .transport(self.network.clone())

@@ -225,7 +225,7 @@ async fn a_retried_request_is_applied_once_whichever_node_gets_it() {
     }
 }
 
-/// Sends requests, and returns their numbers with the answers.
+/// Sends requests, and returns each number paired with its answer.
 async fn send(nodes: [Node<Once<List>>; 3], numbers: Range<u64>) -> Vec<(u64, u64)> {
     let mut places = Vec::new();
     for number in numbers {
@@ -234,11 +234,11 @@ async fn send(nodes: [Node<Once<List>>; 3], numbers: Range<u64>) -> Vec<(u64, u6
     places
 }
 
-/// Retries a request on all nodes in turn until there is an answer.
+/// Retries a request on each node in turn until one answers.
 async fn request(nodes: &[Node<Once<List>>; 3], number: u64) -> u64 {
     let first = usize::try_from(number % 3).expect("it is small");
     let mut nodes = nodes.iter().cycle().skip(first);
-    // The first attempts give up early, so that some of them are applied without an answer.
+    // The first attempts time out quickly, so that some of them are applied without an answer.
     let mut limit = Duration::from_micros(500);
     loop {
         let node = nodes.next().expect("the cycle has no end");

@@ -1,4 +1,4 @@
-//! A state machine that keeps its own state continues from what it has saved.
+//! A state machine that keeps its own state resumes from what it has saved.
 
 use std::fs::{self, File};
 use std::io::{self, Read, Write};
@@ -99,7 +99,7 @@ impl OwnList {
 
 type Settings = Builder<OwnList, raft_node::transport::MemoryTransport>;
 
-/// Saves often, and keeps few entries in small segments.
+/// Configures a node that saves often, retains few entries and uses small segments.
 fn node(site: &Site, name: &str) -> Settings {
     let log = raft_node::wal::WalSettings {
         segment_bytes: 2048,
@@ -228,7 +228,7 @@ async fn a_state_that_cannot_be_saved_stops_the_node_and_nothing_is_lost() {
         .await
         .expect("it creates a cluster");
     add(&one, 1..=5).await;
-    // A directory is in the way of the file.
+    // Make saving fail by putting a directory at the temporary file's path.
     let obstacle = site.directory("one").join("list.tmp");
     fs::create_dir(&obstacle).expect("the name is free");
     let mut added = 5;

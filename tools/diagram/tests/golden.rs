@@ -1,8 +1,8 @@
-//! Compares the diagrams of two traces with recorded ones, byte for byte. One trace was written by
+//! Compares the diagrams of two traces with golden files, byte for byte. One trace was written by
 //! hand and contains every symbol, and the other comes from a run of the simulator.
 //!
-//! After an intended change, `UPDATE_GOLDEN=1 cargo test -p diagram` regenerates the files. Look at
-//! the differences before you commit them.
+//! After an intended change, `UPDATE_GOLDEN=1 cargo test -p diagram` regenerates the files. Review
+//! the diff before you commit them.
 
 use std::fs;
 use std::path::PathBuf;

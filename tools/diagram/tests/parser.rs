@@ -17,7 +17,7 @@ fn reason(line: usize, text: &str) -> Reason {
     error.reason
 }
 
-/// The reason why this is not a valid event.
+/// Returns the reason why `event` fails to parse.
 fn wrong(event: &str) -> Reason {
     reason(2, &format!("# trace 1\n{event}\n"))
 }

@@ -1,4 +1,4 @@
-//! The layout of the picture, and whether all of it is readable.
+//! The layout and legibility of the picture.
 
 use std::fmt::Write as _;
 
@@ -14,7 +14,7 @@ fn drawn(events: &str) -> String {
     picture(events, Look::default())
 }
 
-/// The values of an attribute of all elements with this class, in order.
+/// Returns the value of `attribute` for each element with this class, in order.
 fn values(svg: &str, class: &str, attribute: &str) -> Vec<String> {
     let class = format!("class=\"{class}\"");
     let attribute = format!(" {attribute}=\"");
@@ -40,7 +40,7 @@ fn ways(svg: &str) -> Vec<[(f64, f64); 2]> {
         .collect()
 }
 
-/// The lower edge of the event with this number.
+/// Returns the y coordinate of the bottom edge of event number `step`.
 fn bottom(svg: &str, step: usize) -> f64 {
     let begin = format!("data-step=\"{step}\" data-bottom=\"");
     let (_, rest) = svg.split_once(&begin).expect("the step");
@@ -48,7 +48,7 @@ fn bottom(svg: &str, step: usize) -> f64 {
     value.parse().expect("a number")
 }
 
-/// Whether two positions are equal, except for rounding.
+/// Whether two positions are equal, allowing for rounding.
 fn is_equal(a: f64, b: f64) -> bool {
     (a - b).abs() < 0.11
 }
@@ -267,7 +267,8 @@ fn a_picture_has_a_description_in_words() {
     assert!(svg.contains(story), "{svg}");
 }
 
-/// Any trace with up to four nodes. Each event is 0 to 29 ticks after the previous one.
+/// Generates an arbitrary trace with up to four nodes. Each event is 0 to 29 ticks after the
+/// previous one.
 fn any_events() -> impl Strategy<Value = String> {
     let event = (0u64..30, 1u64..5, 1u64..4, 0usize..9, 0u64..200);
     proptest::collection::vec(event, 1..60).prop_map(|events| {

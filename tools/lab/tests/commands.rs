@@ -69,7 +69,7 @@ fn a_diff_may_have_any_encoding_and_come_from_standard_input() {
     let bytes: Vec<u8> = windows.encode_utf16().flat_map(u16::to_le_bytes).collect();
     fs::write(tiny.path("my.diff"), bytes).expect("a file");
     assert_says(&tiny.run("try my.diff").1, &["n1: has 3 votes"]);
-    // The diff also contains a line of another file that is not UTF-8.
+    // The diff also changes another file, in a line that is not valid UTF-8.
     let other = b"--- a/notes\n+++ b/notes\n@@ -1 +1 @@\n-caf\xE9\n+tea\n";
     let both = [diff("1", "3").as_bytes(), other].concat();
     fs::write(tiny.path("my.diff"), both).expect("a file");
@@ -218,7 +218,7 @@ fn ctrl_c_ends_everything_that_was_started() {
     }
 }
 
-/// Repeats a check until it returns a value, for two minutes at most.
+/// Polls `answer` until it returns a value, for at most two minutes.
 #[cfg(unix)]
 fn wait_for<T>(mut answer: impl FnMut() -> Option<T>) -> T {
     let began = Instant::now();

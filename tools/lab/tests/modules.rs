@@ -14,7 +14,7 @@ mkdir -p "$folder"
 cp "$copy/raft-kernel/src/lib.rs" "$folder/playground.wasm"
 "#;
 
-/// Runs `cargo lab` with a compiler whose target for WebAssembly is in the folder `target`.
+/// Runs `cargo lab` with a fake compiler whose WebAssembly target is in the folder `target`.
 fn run(tiny: &Tiny, words: &str, target: &str) -> (i32, String) {
     tiny.write("wasm/cargo", CARGO);
     tiny.write("wasm/rustc", &format!("#!/bin/sh\necho {target}\n"));

@@ -1,9 +1,9 @@
 //! The scenes of the book: each plan in `book/data/scenes` ends in the state that its page
 //! describes.
 //!
-//! `NAME.claims` is beside the plan `NAME.json`. Most of its lines are facts about the cluster, as
-//! formatted by [`facts`]. A line that begins with `#` is a comment. A line that begins with `>` is
-//! what the reader does next: an action of the playground, or the number of ticks to wait. The
+//! `NAME.claims` sits next to the plan `NAME.json`. Most of its lines are facts about the cluster,
+//! as formatted by [`facts`]. A line that begins with `#` is a comment. A line that begins with `>`
+//! is what the reader does next: an action of the playground, or the number of ticks to wait. The
 //! facts that follow are what the page claims, and must hold after that step. `> again` returns to
 //! the end of the plan.
 
@@ -63,7 +63,7 @@ fn word(value: &Value) -> String {
         .map_or_else(|| value.to_string(), str::to_owned)
 }
 
-/// Describes a state, with one fact in each line.
+/// Describes a state, one fact per line.
 fn facts(state: &Value) -> Vec<String> {
     let mut facts = Vec::new();
     for node in list(state, "nodes") {

@@ -5,7 +5,7 @@ mod support;
 use serde_json::{Value, json};
 use support::{Player, Random};
 
-/// The fields that do not depend on how the reader got to this moment.
+/// The fields that do not depend on how the reader reached this state.
 fn lasting(state: &Value) -> Value {
     let names = ["now", "link", "nodes", "messages", "requests", "violation"];
     names.iter().map(|name| state[name].clone()).collect()
@@ -178,7 +178,7 @@ fn a_copy_that_has_arrived_stays_when_the_other_one_is_changed() {
         live.take_told();
         live.run_to_next(5_000);
     }
-    // This candidate's request for a vote arrives a second time, much later.
+    // Duplicate the candidate's vote request, so that a second copy arrives much later.
     let first = live.messages()[0].id;
     let mut mishap = live.mishap(first).expect("a message on its way");
     let sim::Mishap::Message { at, after, .. } = &mut mishap else {

@@ -1,5 +1,5 @@
-//! Failures that the simulator has found in earlier versions of the engine. Each is kept as the
-//! shrunk plan and not as a seed, because a change to the generator changes the plans of all seeds.
+//! Failures that the simulator has found in earlier versions of the engine. Each is stored as a
+//! shrunk plan rather than a seed, because changing the generator changes every seed's plan.
 
 use sim::{Plan, RunOptions, Tally, run};
 

@@ -2,7 +2,7 @@
 
 use sim::{End, Live, Moment, Plan, RunOptions, narrate, run};
 
-/// Watches a run with pauses until it ends.
+/// Runs a plan to its end, advancing by `pause` at a time.
 fn watch(plan: &Plan, pause: Moment) -> Live {
     let mut live = Live::new(plan.clone());
     while live.end().is_none() {

@@ -19,7 +19,7 @@ fn trace_text(write_events: impl FnOnce(&mut Writer<Vec<u8>>) -> std::io::Result
     String::from_utf8(trace.into_inner()).expect("a trace is text")
 }
 
-/// Writes these events, and parses them again.
+/// Writes these events, and parses them back.
 #[track_caller]
 fn events(write_events: impl FnOnce(&mut Writer<Vec<u8>>) -> std::io::Result<()>) -> Vec<Event> {
     let text = trace_text(write_events);

@@ -104,7 +104,7 @@ impl Book {
         book
     }
 
-    /// Creates a book that is valid except for the text of this page.
+    /// Creates an otherwise valid book whose `page.md` contains `text`.
     pub(crate) fn with_page(text: &str) -> Self {
         let book = Self::new();
         book.write("book/src/page.md", text);
@@ -152,7 +152,7 @@ impl Book {
     }
 }
 
-/// The output of the tool, and how it ended.
+/// The tool's output and exit code.
 #[derive(Debug)]
 pub(crate) struct Said {
     pub(crate) stdout: String,

@@ -2,7 +2,7 @@
 
 use crate::fixture::Book;
 
-/// Creates a book with lab 7, the page of that lab, and two other pages with this text.
+/// Creates a book with lab 7, its page, and two other pages that contain `text`.
 fn with_lab(text: &str) -> Book {
     let book = Book::with_page(text);
     book.write("book/src/inside/deep.md", text);

@@ -1,4 +1,4 @@
-//! Every Rust listing is compiled code, and every listing has the path of its file as its caption.
+//! Every Rust listing is compiled code, and every listing is captioned with its file's path.
 
 use crate::fixture::Book;
 
@@ -63,7 +63,7 @@ fn a_listing_in_a_list_stays_in_the_list() {
     );
 }
 
-/// The template contains an ordered list for readers without scripts.
+/// The template contains an ordered list for readers without JavaScript.
 fn book_navigation_lists(html: &str) -> usize {
     let main = html.find("<main>").expect("a main element");
     html[..main].matches("<ol>").count()

@@ -170,7 +170,7 @@ fn a_block_that_does_not_begin_with_a_command_fails_the_check() {
     );
 }
 
-/// Numbers the commands, to show that all of them are run by one process.
+/// Numbers the commands, to show that one process runs them all.
 const SESSION: &str = r#"
 fn main() {
     for (number, command) in (1..).zip(std::env::args().skip(1)) {

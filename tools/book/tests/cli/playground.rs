@@ -7,7 +7,7 @@ const PAGE: &str = "# Page\n\n{{#playground}}\n\nAfter it.\n";
 /// A run of three nodes, which elect a leader and store a write.
 const LINK: &str = "p1.AweQDAAAAAAAAvAVAAADAADyAQIDAAAAAA";
 
-/// A book with a playground. Instead of compiling anything, its cargo writes a file.
+/// Creates a book with a playground, and a fake cargo that writes a file instead of compiling.
 #[cfg(unix)]
 pub(crate) fn with_module() -> Book {
     let book = Book::with_page(PAGE);
@@ -42,7 +42,7 @@ pub(crate) fn build(book: &Book) -> Said {
     Said::from(&command.output().expect("to run the tool"))
 }
 
-/// The folder that the page names.
+/// Returns the folder from which the page loads the playground's files.
 #[cfg(unix)]
 fn folder(book: &Book) -> String {
     let html = book.read("target/book/page.html");
@@ -74,7 +74,7 @@ fn the_files_of_the_playground_are_in_a_folder_that_the_page_names() {
         book.read(&format!("{site}/playground-main.js")),
         "// The page's part.\n"
     );
-    // A browser must not combine the old files with the new ones.
+    // The folder name must change, so that a browser cannot mix cached files with new ones.
     book.write("book/theme/playground-main.js", "// Changed.\n");
     build(&book).assert_success();
     assert_ne!(folder(&book), first);

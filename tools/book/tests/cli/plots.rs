@@ -1,4 +1,4 @@
-//! A plot and the table below it are made from the same file.
+//! A plot and the table below it are generated from the same file.
 
 use crate::fixture::Book;
 

@@ -1,4 +1,4 @@
-//! The pages' descriptions for search engines, and the book as an EPUB.
+//! Page metadata for search engines, and the EPUB edition.
 
 use std::fs::File;
 use std::io::Read;
@@ -86,7 +86,7 @@ fn every_page_and_the_sitemap_contain_the_address() {
     ] {
         assert!(html.contains(&named), "{named} is missing in\n{html}");
     }
-    // The first page has two addresses.
+    // The first page has two URLs.
     for first in ["index.html", "page.html"] {
         let html = book.read(&format!("target/book/{first}"));
         assert!(

@@ -143,7 +143,7 @@ fn a_changed_page_rebuilds_the_book_and_notifies_the_browser() {
     assert_eq!(line, "book/src/page.md changed, building again\n");
 }
 
-/// Reads events until one names a build.
+/// Reads server-sent events until one carries a build id, and returns that id.
 fn next_build(events: &mut impl BufRead) -> String {
     loop {
         let mut line = String::new();

@@ -1,4 +1,4 @@
-//! The tables for teachers are made from the exercises and the chapters' pages.
+//! The tables for teachers are generated from the exercises and the chapters' pages.
 
 use crate::fixture::Book;
 

@@ -1,4 +1,4 @@
-//! `verify` finds the problems of a task.
+//! `verify` finds mistakes in a task.
 
 use crate::assert_says;
 use crate::tiny::{RIGHT, Tiny};

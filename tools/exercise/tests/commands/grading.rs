@@ -15,7 +15,7 @@ use crate::tiny::{FILE, RIGHT, Tiny, WRONG};
 /// Much longer than any successful step of these tests takes.
 const TIMEOUT: Duration = Duration::from_secs(120);
 
-/// Writes submissions. Each has a path below the class's folder, and a text.
+/// Writes submissions. Each is a path relative to the class folder, and the file's contents.
 fn class(tiny: &Tiny, files: &[(&str, &str)]) {
     for (name, text) in files {
         tiny.write(&format!("class/{name}"), text);
@@ -43,7 +43,7 @@ fn first_task(scores: &Value, student: &str) -> (u64, String) {
     )
 }
 
-/// An answer with this body instead of the multiplication.
+/// Returns an answer whose `times` function has this body.
 fn answer(body: &str) -> String {
     format!("//! Mine.\npub fn times(number: u32) -> u32 {{\n    {body}\n}}\n")
 }
@@ -71,7 +71,7 @@ fn an_answer_is_found_in_every_kind_of_submission() {
             (&format!("both/{FILE}"), &tiny.read(FILE)),
             ("both/new/double.rs", RIGHT),
             ("latin/double.rs", ""),
-            // The sample class is part of the repository, and not an answer of this student.
+            // The sample class is part of the repository, not this student's answer.
             (&format!("untouched/{FILE}"), &tiny.read(FILE)),
             (
                 &format!("untouched/exercises/sample-class/anna/{FILE}"),
@@ -118,8 +118,8 @@ fn an_answer_is_found_in_every_kind_of_submission() {
 #[test]
 fn the_columns_stay_aligned_whatever_the_students_are_called() {
     let tiny = Tiny::new();
-    // A Mac stores an accent as a separate character, and some characters are wide. The numbers are
-    // the widths of the names in columns.
+    // macOS stores an accent as a combining character, and some characters are wide. The numbers
+    // are the widths of the names in columns.
     let students = [("Anna", 4), ("Jose\u{301}", 4), ("李明", 4), ("Zoë", 3)];
     for (name, _) in students {
         class(&tiny, &[(&format!("{name}/double.rs"), RIGHT)]);

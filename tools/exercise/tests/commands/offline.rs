@@ -3,7 +3,7 @@
 use crate::assert_says;
 use crate::tiny::{FILE, RIGHT, Tiny};
 
-/// The `Cargo.lock` of the test's workspace, which needs no other crates.
+/// The `Cargo.lock` of the test's workspace, which has no dependencies.
 const LOCK: &str = "version = 4\n\n[[package]]\nname = \"engine\"\nversion = \"0.1.0\"\n\n\
                     [[package]]\nname = \"ex01-tiny\"\nversion = \"0.1.0\"\n";
 
@@ -46,7 +46,7 @@ fn a_folder_that_is_not_empty_is_not_changed() {
     assert_eq!(code, 1);
     assert_says(&said, &["exercises already exists"]);
     assert!(tiny.path(FILE).exists());
-    // Without Cargo.lock, cargo returns an error.
+    // Cargo fails without a Cargo.lock.
     let (code, said) = tiny.run("offline copy");
     assert_eq!(code, 1);
     assert_says(&said, &["cargo failed"]);

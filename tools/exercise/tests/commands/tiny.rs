@@ -141,15 +141,15 @@ impl Tiny {
         fs::write(path, text).expect("a file");
     }
 
-    /// Replaces a part of a file.
+    /// Replaces every occurrence of `piece` in a file. Panics if there is none.
     pub(crate) fn replace(&self, name: &str, piece: &str, other: &str) {
         let text = self.read(name);
         assert!(text.contains(piece), "{name} has no {piece:?}");
         self.write(name, &text.replace(piece, other));
     }
 
-    /// The command `cargo exercise` with these arguments, in this repository and without a
-    /// terminal.
+    /// Returns a command that runs `cargo exercise` with these arguments, in this repository and
+    /// without a terminal.
     pub(crate) fn command(&self, words: &str) -> Command {
         let mut command = Command::new(env!("CARGO_BIN_EXE_exercise-tool"));
         command

@@ -13,7 +13,7 @@ use crate::tiny::{FILE, RIGHT, Tiny, WRONG};
 /// Much longer than any step of these tests takes.
 const TIMEOUT: Duration = Duration::from_secs(120);
 
-/// A running `watch`, which ends when this value is dropped.
+/// A running `watch`, which is killed when this value is dropped.
 struct Watch {
     child: Child,
     pieces: Receiver<String>,
@@ -42,8 +42,8 @@ impl Watch {
         }
     }
 
-    /// Waits until the output contains this text, and discards the output up to the end of this
-    /// text.
+    /// Waits until the output contains `words`, then discards everything up to and including that
+    /// match.
     fn wait_for(&mut self, words: &str) {
         let deadline = Instant::now() + TIMEOUT;
         while !self.said.contains(words) {

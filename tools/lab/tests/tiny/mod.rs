@@ -13,8 +13,8 @@ pub(crate) const ENGINE: &str = "raft-kernel/src/lib.rs";
 /// A node has one vote.
 pub(crate) const VOTES: &str = "//! Tiny.\n\n/// Votes in a term.\npub const VOTES: u32 = 1;\n";
 
-/// A simulator that reports any number of votes except 1, if the search includes seed 7. With 9
-/// votes, seed 3 never ends.
+/// A fake simulator that reports a violation if `VOTES` is not 1 and the search includes seed 7. If
+/// `VOTES` is 9, seed 3 hangs.
 pub(crate) const SIMULATOR: &str = r##"
 fn main() {
     let args: Vec<String> = std::env::args().collect();
@@ -97,7 +97,7 @@ impl Tiny {
         fs::read_to_string(self.path(name)).expect("a file")
     }
 
-    /// The command `cargo lab` with these arguments.
+    /// Returns a command that runs `cargo lab` with these arguments.
     pub(crate) fn command(&self, words: &str) -> Command {
         let mut command = Command::new(env!("CARGO_BIN_EXE_lab"));
         command

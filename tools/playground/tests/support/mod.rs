@@ -35,7 +35,7 @@ impl Player {
         json
     }
 
-    /// Plays for some time. The seed determines all actions.
+    /// Starts a new session and makes `moves` random moves, all determined by the seed.
     pub(crate) fn play(&mut self, seed: u64, moves: u32) {
         let mut random = Random(seed);
         let nodes = 1 + random.below(7);
