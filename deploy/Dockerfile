@@ -1,6 +1,6 @@
-# Build this image in the repository's folder: docker build -f deploy/Dockerfile -t raft-kv .
+# Build this image from the repository root: docker build -f deploy/Dockerfile -t raft-kv .
 
-# Both images must have the same Debian release, because the program links to its C library.
+# Both images must use the same Debian release, because the binary links against its libc.
 ARG BUILD_IMAGE=rust:1-bookworm
 ARG BASE_IMAGE=debian:bookworm-slim
 
@@ -22,7 +22,7 @@ WORKDIR /var/lib/raft-kv
 VOLUME /var/lib/raft-kv
 ENV ETCD_DATA_DIR=/var/lib/raft-kv/data ETCD_LISTEN_METRICS_URLS=http://127.0.0.1:2381
 EXPOSE 2379 2380 2380/udp
-# This checks liveness, because some orchestrators restart unhealthy containers.
+# Check liveness rather than readiness, because some orchestrators restart unhealthy containers.
 HEALTHCHECK --interval=5s --timeout=3s \
     CMD ["curl", "-fsS", "--noproxy", "*", "http://127.0.0.1:2381/livez"]
 ENTRYPOINT ["raft-kv"]

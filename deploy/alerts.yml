@@ -3,7 +3,7 @@
 groups:
   - name: raft-kv
     rules:
-      # `absent` also covers the case that no member answers.
+      # `absent` also covers the case where no member responds.
       - alert: RaftKvNoLeader
         expr: absent(etcd_server_has_leader{job="raft-kv"} == 1)
         for: 30s
@@ -11,7 +11,7 @@ groups:
         annotations:
           summary: No member reports a leader. Bring a majority of the voters back.
 
-      # Only the leader knows which voters lag behind, so the lowest value counts.
+      # Only the leader knows which voters lag behind, so use the minimum.
       - alert: RaftKvNoFailureTolerance
         expr: min(raft_kv_failure_tolerance{job="raft-kv"}) < 1
         for: 2m

@@ -14,7 +14,7 @@ x-member: &member
   depends_on:
     certs: { condition: service_completed_successfully }
   environment:
-    # With a fixed list, the members need no `raft-kv init`.
+    # With a static member list, `raft-kv init` is not needed.
     ETCD_INITIAL_CLUSTER: kv1=https://kv1:2380,kv2=https://kv2:2380,kv3=https://kv3:2380
     ETCD_LISTEN_CLIENT_URLS: https://0.0.0.0:2379
     ETCD_LISTEN_PEER_URLS: https://0.0.0.0:2380
@@ -31,7 +31,7 @@ x-member: &member
   stop_grace_period: 30s
 
 services:
-  # Creates the authority once, and renews the certificates on every `up`. Each member sees only
+  # Creates the CA once, and renews the certificates on every `up`. Each member sees only
   # its own files.
   certs:
     <<: *program

@@ -1,4 +1,4 @@
-# Collects the metrics of one cluster. Update the targets when you replace a host.
+# Scrapes one cluster's metrics. Update the targets when you replace a host.
 
 global:
   scrape_interval: 5s

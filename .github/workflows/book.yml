@@ -11,7 +11,7 @@ permissions:
   pages: write
   id-token: write
 
-# One publication at a time; a newer one waits for its turn instead of cutting in.
+# Deploy one run at a time. A newer run waits instead of cancelling the one in progress.
 concurrency:
   group: pages
   cancel-in-progress: false
@@ -31,7 +31,7 @@ jobs:
       - id: pages
         uses: actions/configure-pages@v6
       # `cargo book build` copies the results into the book.
-      # Without an engine, the page of its lab has no playground. The others are published anyway.
+      # If a lab's engine fails to build, its page has no playground. The book is still published.
       - name: Compile the labs' changed engines for the playground
         run: cargo lab module
         continue-on-error: true

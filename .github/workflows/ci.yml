@@ -1,4 +1,4 @@
-# What must hold on main. The work is done by .ci/run, so that anyone can run the same.
+# The checks that must pass on main. They live in .ci/run, so that anyone can run them locally.
 name: CI
 
 on:
@@ -20,13 +20,13 @@ jobs:
     steps:
       - uses: actions/checkout@v7
         with:
-          # The upgrade test builds the previous release from the history.
+          # The upgrade test builds the previous release from the Git history.
           fetch-depth: 0
       - run: rustup update stable && rustup default stable
       - run: bash .ci/run
 
   readers:
-    # Readers have all three systems.
+    # Readers use all three operating systems.
     name: cargo test (${{ matrix.os }})
     strategy:
       fail-fast: false
@@ -40,7 +40,7 @@ jobs:
       - run: cargo test --locked
 
   oldest:
-    # The version that Cargo.toml and the README promise.
+    # The minimum supported Rust version, as stated in Cargo.toml and the README.
     name: rust-version
     runs-on: ubuntu-latest
     timeout-minutes: 30

@@ -11,7 +11,7 @@ restapi:
 
 bootstrap:
   dcs:
-    # In seconds. The lease on the primary's key lasts for `ttl`, the shortest time that Patroni accepts.
+    # In seconds. `ttl` is the TTL of the lease on the primary's key; 20 is Patroni's minimum.
     ttl: 20
     loop_wait: 2
     retry_timeout: 5

@@ -1,7 +1,7 @@
 """Loads settings and follows every change, even after a lost connection.
 
-The answer to the first read has the store's revision. A watch that starts at the next revision
-misses nothing and repeats nothing.
+The response to the first read includes the store's revision. A watch that starts at the next
+revision neither misses nor repeats an event.
 """
 
 import asyncio
@@ -24,7 +24,7 @@ async def load(client):
 
 # ANCHOR: follow
 async def follow(client):
-    """Yields the settings, first as they are and then after each change."""
+    """Yields the current settings, and yields them again after each change."""
     revision = None
     while True:
         try:
@@ -33,7 +33,7 @@ async def follow(client):
                 yield settings
             changes = await client.watch_prefix(SETTINGS, start_revision=revision + 1)
             if changes.watch_id == -1:
-                # The next attempt would fail too, for example without a permission.
+                # A retry would fail too, for example if permission is denied.
                 raise PermissionError("the server refuses to watch the settings")
             async for event in changes:
                 name = event.kv.key.removeprefix(SETTINGS)

@@ -1,7 +1,7 @@
-"""Chooses one leader among several processes, and replaces it when it stops.
+"""Elects one leader among several processes, and replaces it when it stops.
 
-The leader is the process that created the key. The key belongs to a lease of this process. If the
-process stops, the lease expires, and the key disappears.
+The leader is the process that created the key. The key is attached to that process's lease.
+If the process stops, the lease expires and the key is deleted.
 """
 
 import asyncio
@@ -15,7 +15,7 @@ LEADER = b"examples/python/election"
 
 # ANCHOR: campaign
 async def campaign(client, name):
-    """Returns once this candidate leads, with its lease."""
+    """Waits until this candidate is elected, and returns its lease."""
     # A real candidate calls `refresh()` regularly while it runs.
     lease = await client.lease(10)
     txn = client.transactions
@@ -27,7 +27,7 @@ async def campaign(client, name):
         )
         if elected:
             return lease
-        # Wait until this key is deleted. The watch begins after the change that we have seen.
+        # Wait until this key is deleted. Watch from just after the revision we saw.
         _, leader = found[0][0]
         changes = await client.watch(LEADER, start_revision=leader.mod_revision + 1)
         async for event in changes:
@@ -50,7 +50,7 @@ async def main():
         ada = await campaign(client, b"ada")
         assert await leader(client) == b"ada"
 
-        # Grace waits until ada resigns, or until ada's lease expires because its process has stopped.
+        # Grace waits until ada resigns, or until ada's process stops and its lease expires.
         grace = asyncio.create_task(campaign(client, b"grace"))
         await ada.revoke()
         await asyncio.wait_for(grace, timeout=10)

@@ -2,7 +2,7 @@
 
 A client may pause, lose its lock when the lease expires, and go on writing without noticing. The
 create revision of the lock's key is a *fencing token*: each new holder has a higher one. Each write
-names the client's token, and is refused if the client has lost the lock.
+carries the client's token, and is rejected if the client has lost the lock.
 """
 
 import asyncio
@@ -39,7 +39,7 @@ async def main():
         print(f"the first client has the lock, with token {first.revision}")
         assert await write(client, first, b"first")
 
-        # The first client pauses, and its lease expires. To save time, we end it here.
+        # The first client pauses, and its lease expires. To save time, we revoke it here.
         await first.lease.revoke()
         second = client.lock(PREFIX + b"lock", ttl=10)
         assert await second.acquire()

@@ -1,7 +1,7 @@
 """Retries a write whose outcome is unknown, without applying it twice.
 
 After a timeout or a lost connection, a client cannot know whether its write took effect. So each
-request has an id of its own, and the transaction that does the work also writes a key with this id.
+request has a unique id, and the transaction that does the work also writes a key with this id.
 A second attempt finds the key and does nothing.
 """
 
@@ -23,7 +23,7 @@ async def add(client, request_id, amount):
         try:
             if await try_to_add(client, done, amount):
                 return
-            # Otherwise, another client changed the counter after we had read it.
+            # Otherwise, another client changed the counter after we read it.
         except (aetcd.ConnectionFailedError, aetcd.ConnectionTimeoutError):
             # The write may have taken effect. If so, the next attempt finds out.
             await asyncio.sleep(0.1)
@@ -32,10 +32,10 @@ async def add(client, request_id, amount):
 
 # ANCHOR: try_to_add
 async def try_to_add(client, done, amount):
-    """Returns whether the request is done, now or by an earlier attempt."""
+    """Returns whether this attempt or an earlier one applied the request."""
     found = await client.get(COUNTER)
     counter, revision = (int(found.value), found.mod_revision) if found else (0, 0)
-    # Nobody retries a request after an hour, so the lease may delete its key then.
+    # No client retries after an hour, so the request's key can expire then.
     lease = await client.lease(3600)
     txn = client.transactions
     succeeded, _ = await client.transaction(
