@@ -1,4 +1,4 @@
-// The pages of a built site, and all that is checked on them.
+// Lists the pages of a built site and the jobs that check them.
 
 import { readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -12,8 +12,8 @@ import * as search from './checks/search.mjs';
 import { THEMES, WIDTHS } from './views.mjs';
 
 /**
- * Relative to the site: the pages of the table of contents, which mdBook writes for readers
- * without scripts, and the two that it does not list.
+ * Page paths relative to the site root: those in toc.html, the table of contents that mdBook writes
+ * for browsers without JavaScript, plus the two that it omits.
  */
 export function pagesOf(folder) {
     const contents = readFileSync(join(folder, 'toc.html'), 'utf8');
@@ -21,13 +21,13 @@ export function pagesOf(folder) {
     return [...new Set([...listed, 'index.html', '404.html'])];
 }
 
-/** The text of the page's own heading. */
+/** The text of the page's main heading, or the page's path if it has none. */
 function titleOf(folder, name) {
     const heading = /<main>.*?<h1[^>]*>(.*?)<\/h1>/s.exec(readFileSync(join(folder, name), 'utf8'));
     return heading?.[1].replace(/<[^>]*>/g, '').trim() ?? name;
 }
 
-/** The pages with a diagram that one can step through. */
+/** The pages that have a step-through diagram. */
 export function withDiagram(folder, names) {
     const hasOne = (name) => readFileSync(join(folder, name), 'utf8')
         .includes('<figure class="stepper"');
@@ -35,19 +35,19 @@ export function withDiagram(folder, names) {
 }
 
 /**
- * All the jobs for a site, the long ones first. Each takes windows of a browser; `found` is called
- * with every fault and `loaded` with the bytes of every first load.
+ * All jobs for a site, with the slow ones first. Each job takes a `Windows`. `found` is called with
+ * each finding, and `loaded` with each page's initial load size in bytes.
  */
 export function jobs(folder, address, wanted, found, loaded) {
     const names = pagesOf(folder).filter((name) => name.includes(wanted));
     const diagrams = withDiagram(folder, names);
     const [phone, desk] = WIDTHS.map((width, index) => ({ width, theme: THEMES[index] }));
-    // Opened by night on the phone, by day at the desk, and in the other theme after that.
+    // Pages open in the dark theme on the phone and the light theme on the desktop, then switch.
     const screens = WIDTHS.map((width, index) => ({
         width,
         themes: [...THEMES.slice(1 - index), ...THEMES.slice(0, 1 - index)],
     }));
-    // What all pages share is checked on a few: one in each folder, and one with a diagram.
+    // Shared elements are checked only on the first page, one per folder, and one with a diagram.
     const inFull = new Set([...new Map(names.map((name) => [dirname(name), name])).values(),
         names[0], diagrams[0]]);
     const each = names.flatMap((name) => screens.map((screen) => async (windows) => {

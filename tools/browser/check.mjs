@@ -1,11 +1,11 @@
-// Opens every page of the built book in the system's Chromium, on a phone and on a desk, by
-// day and by night, and lists what is wrong.
+// Opens every page of the built book in the system's Chromium, at phone and desktop widths and in
+// the light and dark themes, and reports any problems.
 //
 //     npm run check                       the book in target/book
 //     npm run check -- --page 08          only the pages with 08 in their names
-//     npm run check -- --site FOLDER      a site elsewhere
+//     npm run check -- --site FOLDER      the site in FOLDER
 //
-// Ends with 0 if nothing is wrong, with 1 if something is, with 2 if it cannot look.
+// Exits with 0 if there are no findings, 1 if there are any, and 2 if the checks cannot run.
 
 import { statSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
@@ -35,7 +35,7 @@ function options() {
     return { folder, wanted: values.page };
 }
 
-/** As many jobs at a time as there are processors. */
+/** Runs the jobs concurrently, with one worker per CPU. */
 async function work(list, browser) {
     const waiting = [...list];
     const worker = async () => {
@@ -75,10 +75,10 @@ async function main() {
         const kib = (bytes) => `${Math.ceil(bytes / 1024)} KiB`;
         console.log(
             `${names.length} pages in ${COUNT} views, ${diagrams.length} of them with `
-            + `diagrams, in ${seconds} s. The largest first load, fonts apart: `
+            + `diagrams, in ${seconds} s. Largest initial load, excluding fonts: `
             + `${kib(largest.bytes)} of ${kib(MOST_BYTES)} (${largest.name}).`,
         );
-        console.log(findings.count === 0 ? 'Nothing is wrong.' : `${findings.count} findings.`);
+        console.log(findings.count === 0 ? 'No findings.' : `${findings.count} findings.`);
         return findings.count === 0 ? 0 : 1;
     } finally {
         await browser.close();

@@ -1,7 +1,7 @@
-// The browser: which one, and how it is started.
+// Finds and launches the browser.
 //
-// The rule: it is the system's own Chromium or Chrome, and it reaches nothing but
-// this computer. Nothing is downloaded.
+// It is always the system's Chromium or Chrome, and it can reach only this machine. Nothing is
+// downloaded.
 
 import { accessSync, constants } from 'node:fs';
 import { delimiter, isAbsolute, join } from 'node:path';
@@ -11,15 +11,14 @@ import { chromium } from 'playwright-core';
 const NAMES = ['chromium-headless-shell', 'chromium', 'chromium-browser', 'google-chrome'];
 
 const FLAGS = [
-    // Most machines that run this have none, and imitate it at some cost.
+    // Most machines that run this have no GPU, and emulating one is slow.
     '--disable-gpu',
     '--disable-background-networking',
     '--disable-component-update',
     '--disable-sync',
     '--disable-quic',
     '--no-first-run',
-    // A page that asks another host for something does not get it, with or without a
-    // network, and the failed request is a finding.
+    // Requests to other hosts fail even if the machine is online, and are reported as findings.
     '--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1',
 ];
 
@@ -32,7 +31,7 @@ function isProgram(path) {
     }
 }
 
-/** The path of the browser, or null: what CHROMIUM names, else the first on PATH. */
+/** The browser's path, or null: CHROMIUM if it is set, otherwise the first of `NAMES` on PATH. */
 export function find(environment = process.env) {
     const folders = (environment.PATH ?? '').split(delimiter).filter(Boolean);
     const look = (name) => (isAbsolute(name) ? [name] : folders.map((it) => join(it, name)))
@@ -46,11 +45,11 @@ export async function launch() {
     if (executablePath === null) {
         const wish = process.env.CHROMIUM;
         throw new Error(wish
-            ? `CHROMIUM names ${wish}, which is no program; correct it or unset it`
-            : `there is no ${NAMES.join(', ')} on PATH; install Chromium or Chrome `
-                + '(Debian: apt-get install chromium), or let CHROMIUM name it');
+            ? `CHROMIUM is set to ${wish}, which is not an executable; correct it or unset it`
+            : `none of ${NAMES.join(', ')} is on PATH; install Chromium or Chrome `
+                + '(Debian: apt-get install chromium), or set CHROMIUM to its path');
     }
-    // Chromium refuses to run as root with its sandbox, as containers usually do.
+    // Chromium refuses to use its sandbox as root, which is the usual user in a container.
     const chromiumSandbox = process.getuid?.() !== 0;
     return chromium.launch({ executablePath, args: FLAGS, chromiumSandbox });
 }

@@ -1,9 +1,9 @@
-// What was found: each finding names the page, the width, the theme and the fault.
+// Collects findings. Each gives the page, the viewport width, the theme and the problem.
 
 export class Findings {
     #all = new Map();
 
-    /** The same fault in several views is told once, with all of them. */
+    /** A problem that occurs in several views of a page is reported once, with a list of them. */
     add(page, view, fault) {
         const key = `${page}\n${fault}`;
         const found = this.#all.get(key) ?? { page, fault, views: [] };

@@ -1,8 +1,8 @@
-// Draws the pictures that must be PNG from the drawings of the theme:
+// Renders the theme's SVG files to PNG, for the places that need a PNG:
 //
 //     cargo book build && npm run pictures
 //
-// Nothing but a change of a drawing needs this. The letters are those of the built book.
+// Run this only after changing one of the SVG files. The fonts come from the built book.
 
 import { readFileSync, readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
@@ -12,9 +12,9 @@ import { launch } from './chromium.mjs';
 const ROOT = fileURLToPath(new URL('../..', import.meta.url));
 
 const PICTURES = [
-    // Shown with a link to the book. mdBook takes to the site what lies beside the pages.
+    // Shown in link previews. mdBook copies the assets in book/src to the site.
     { from: 'book/theme/social-preview.svg', to: 'book/src/social-preview.png', width: 1200, height: 630 },
-    // For browsers that know no SVG as an icon.
+    // For browsers that do not support SVG favicons.
     { from: 'book/theme/favicon.svg', to: 'book/theme/favicon.png', width: 48, height: 48 },
 ];
 

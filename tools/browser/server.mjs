@@ -1,4 +1,4 @@
-// Serves the built site on this computer, the way a host of static files does.
+// Serves the built site locally, as a static file host would.
 
 import { createReadStream, readFileSync, statSync } from 'node:fs';
 import { createServer } from 'node:http';
@@ -16,13 +16,13 @@ const TYPES = {
     '.xml': 'application/xml',
 };
 
-/** The folder of its host that the site was built for: the base of its page for missing addresses. */
+/** The URL path that the site was built for, read from the 404 page's `<base>` element. */
 function prefixOf(folder) {
     const base = /<base href="([^"]*)">/.exec(readFileSync(join(folder, '404.html'), 'utf8'));
     return base?.[1] ?? '/';
 }
 
-/** The file for a path, or null; no path leads out of the folder. */
+/** The file for a URL path, or null. A path cannot escape `folder`. */
 function fileFor(folder, prefix, path) {
     if (!path.startsWith(prefix)) {
         return null;
@@ -44,7 +44,7 @@ function pathOf(url) {
     }
 }
 
-/** Starts serving; `address` ends in `/` and is the site's first page. */
+/** Starts the server. The returned `address` is the site's root URL and ends in `/`. */
 export async function serve(folder) {
     const prefix = prefixOf(folder);
     const server = createServer((request, response) => {

@@ -1,28 +1,28 @@
-// The views in which every page is opened: a phone and a desk, by day and by night.
+// The views that every page is checked in: phone and desktop viewports, light and dark themes.
 
 export const WIDTHS = [390, 1280];
 export const HEIGHT = 900;
 
-/** mdBook's names: the ones that book.toml chooses for readers of either taste. */
+/** mdBook's names for the default light and dark themes, as set in book.toml. */
 export const THEMES = ['light', 'ayu'];
 
-/** How many windows a page is seen in. */
+/** The number of views per page. */
 export const COUNT = WIDTHS.length * THEMES.length;
 
 export const nameOf = ({ width, theme }) => `${width} px ${theme}`;
 
 /**
- * Milliseconds until a page that does not load, or a browser that does not answer, is given up:
- * more than the busiest machine takes. What a page should do at once is asked for, not waited for.
+ * Timeout in milliseconds for page loads and browser calls, long enough for a heavily loaded
+ * machine. Anything that a page should do immediately is checked without waiting.
  */
 export const PATIENCE = 120_000;
 
-/** A window of its own, with nothing in its cache and the theme chosen. */
+/** Opens a new browser context with an empty cache and the given viewport width and theme. */
 export async function open(browser, { width, theme }, more = {}) {
     const context = await browser.newContext({
         viewport: { width, height: HEIGHT },
         colorScheme: theme === 'light' ? 'light' : 'dark',
-        // A colour on its way to another one has no contrast to be measured.
+        // Contrast cannot be measured during a colour transition.
         reducedMotion: 'reduce',
         ...more,
     });
@@ -32,14 +32,14 @@ export async function open(browser, { width, theme }, more = {}) {
 }
 
 /**
- * Closes a window. Nobody waits for that: if its page is on the way to another one, as it can be
- * when a check has failed, Chromium may never say that it has done so.
+ * Closes a context without waiting. If its page is still navigating, as it may be after a failed
+ * check, Chromium may never confirm that it has closed.
  */
 export function close(context) {
     context.close().catch(() => {});
 }
 
-/** One window for each view, used for page after page as a reader does. */
+/** One window per view, reused from page to page like a reader's browser tab. */
 export class Windows {
     #pages = new Map();
 
@@ -56,7 +56,7 @@ export class Windows {
         return this.#pages.get(name);
     }
 
-    /** The next page gets a new window: who knows what this one is left with. */
+    /** Discards the view's window, whose state is unknown. The next page gets a new one. */
     close(view) {
         const page = this.#pages.get(nameOf(view));
         this.#pages.delete(nameOf(view));

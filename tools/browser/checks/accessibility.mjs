@@ -1,8 +1,8 @@
-// What keeps somebody from reading a page, as far as axe-core can tell.
+// Accessibility checks, using axe-core.
 //
-// Colours take most of axe's time, and the book has a few kinds of text, again and again: letters of
-// one colour and size on one ground. So it judges the first text of each kind, and every page that
-// has a kind with too little contrast is told.
+// Colour checks take most of axe's time, but the book has only a few kinds of text (combinations of
+// colour, size and background). So axe checks only the first element of each kind. If its contrast
+// is too low, every page that uses that kind is reported.
 
 import { createRequire } from 'node:module';
 
@@ -18,7 +18,7 @@ const OPTIONS = {
     iframes: false,
 };
 
-/** All of WCAG 2.1 A and AA that a program can check, and what axe's authors advise. */
+/** axe's WCAG 2.1 A and AA rules and its best practices, except for the colour rules. */
 const ALL_BUT_COLOURS = {
     ...OPTIONS,
     runOnly: ['wcag2a', 'wcag2aa', 'wcag21a', 'wcag21aa', 'best-practice'],
@@ -30,11 +30,11 @@ export const SCOPES = {
     all: [{ include: 'html' }, ALL_BUT_COLOURS],
     // The table of contents is the same on every page, and is larger than many of them.
     withoutContents: [{ exclude: '#mdbook-sidebar' }, ALL_BUT_COLOURS],
-    // Which boxes scroll depends on the width. The structure of a page's text does not.
+    // Which elements scroll depends on the viewport width; the document structure does not.
     scrolling: [{ include: 'main' }, { ...OPTIONS, runOnly: ['scrollable-region-focusable'] }],
 };
 
-/** Kinds of text that were judged, and what is wrong with them or null. */
+/** Maps each kind of text checked so far to its finding, or to null if it passed. */
 const judged = new Map();
 
 async function bringAxe(page) {
@@ -43,7 +43,7 @@ async function bringAxe(page) {
     }
 }
 
-/** Faults of the page as it is now; a rule and the first places that break it make one fault. */
+/** Checks the page in its current state. A finding gives a rule and its first few violations. */
 export async function accessibilityFaults(page, scope = SCOPES.all) {
     await bringAxe(page);
     const violations = await page.evaluate(async ([context, options]) => {
@@ -65,7 +65,7 @@ export async function accessibilityFaults(page, scope = SCOPES.all) {
     return [...faults, ...await colourFaults(page)];
 }
 
-/** What a theme can have by itself: too little contrast. */
+/** Checks only colour contrast, which depends on the theme. */
 export async function colourFaults(page) {
     await bringAxe(page);
     const options = { ...OPTIONS, runOnly: COLOURS, elementRef: true };
@@ -74,9 +74,9 @@ export async function colourFaults(page) {
     return kinds.map((kind) => judged.get(kind)).filter((fault) => fault !== null);
 }
 
-/** Runs in the page: the kinds of its text, and the faults of those that are not known yet. */
+/** Runs in the page. Returns its kinds of text, and findings for the kinds not in `known`. */
 async function judgeText([known, options]) {
-    // All the colours behind an element, and what else may put it before others.
+    // The backgrounds of an element and its ancestors, plus the styles that affect stacking.
     const grounds = new Map([[null, '']]);
     const groundOf = (element) => {
         if (!grounds.has(element)) {

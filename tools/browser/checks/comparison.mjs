@@ -1,4 +1,4 @@
-// A lab's changed engine beside the original one, on the pages of all labs whose module was built.
+// Checks the comparison of the changed and original engines, in every lab whose module was built.
 
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -9,11 +9,11 @@ import { close, nameOf, open, THEMES } from '../views.mjs';
 
 const [DAY, NIGHT] = THEMES;
 const VIEWS = [{ width: 1280, theme: DAY }, { width: 1280, theme: NIGHT }, { width: 360, theme: DAY }];
-/** The widest phone. */
+/** The widest viewport that gets the phone layout, in pixels. */
 const PHONE = 600;
 
 async function compare(page, { width }, tell) {
-    // The diagram above it has a button "Play", too.
+    // The diagram above it also has a "Play" button.
     const comparison = page.locator('.beside');
     const button = (name) => comparison.getByRole('button', { name, exact: true });
     const start = page.getByRole('button', { name: 'Compare with the original engine' });
@@ -26,7 +26,7 @@ async function compare(page, { width }, tell) {
     );
     const isBeside = original.x >= changed.x + changed.width;
     if (isBeside !== width > PHONE) {
-        tell(`the two clusters are ${isBeside ? 'beside' : 'below'} each other`);
+        tell(`the two clusters are ${isBeside ? 'side by side' : 'stacked'}`);
     }
     await button('Go to the failure').click();
     const [failure, verdict] = await comparison.locator('.notice').allTextContents();
@@ -41,20 +41,20 @@ async function compare(page, { width }, tell) {
     const notice = await comparison.getByRole('alert').boundingBox();
     const controls = await comparison.locator('.controls').boundingBox();
     if (notice.y < 0 || notice.y + notice.height > controls.y) {
-        tell('the failure is out of sight');
+        tell('the failure notice is outside the viewport or not above the controls');
     }
     if (await button('Play').isEnabled()) {
-        tell('the run can go on after its failure');
+        tell('"Play" is still enabled after the failure');
     }
     (await page.evaluate(partsOutside)).forEach(tell);
     (await accessibilityFaults(page)).forEach(tell);
     await button('Close').click();
     if (!await start.evaluate((it) => it === document.activeElement)) {
-        tell('the button that opened the comparison does not get the focus back');
+        tell('focus does not return to the button that opened the comparison');
     }
 }
 
-/** The first lab in every view, and the others in one. Labs without a module have no job. */
+/** Checks the first lab in every view and the others in one each. Skips labs without a module. */
 export function jobs(folder, address, names, found) {
     const hasBoth = (name) => readFileSync(join(folder, name), 'utf8').includes('data-module=');
     const cases = names.filter(hasBoth).flatMap((lab, index) => (

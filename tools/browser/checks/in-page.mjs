@@ -1,9 +1,9 @@
-// What is measured inside the browser. Each function here runs in the page, so it
-// can use nothing from outside of itself.
+// Measurements taken in the browser. Each function is serialized and run in the page, so it cannot
+// refer to anything else in this module.
 
 /**
- * Waits until the page looks as it will go on to look: its fonts are there, what its scripts do
- * about them is drawn, and nothing is on its way from one colour, size or place to another.
+ * Waits until the page is visually stable: fonts have loaded, any changes that scripts make in
+ * response have been rendered, and all transitions and finite animations have finished.
  */
 export async function settled() {
     await document.fonts.ready;
@@ -17,12 +17,12 @@ export async function settled() {
     } while (moving().length > 0);
 }
 
-/** Waits until the page has been told that it scrolled: that comes before the next picture. */
+/** Waits for the next animation frame. Pending scroll events are dispatched before it. */
 export async function drawn() {
     await new Promise((seen) => { requestAnimationFrame(seen); });
 }
 
-/** Jumps up, as a link does, and looks where that leaves mdBook's menu bar. */
+/** Jumps up the page, as an anchor link would, and checks the position of mdBook's menu bar. */
 export async function lostMenuBar() {
     const frame = () => new Promise((seen) => { requestAnimationFrame(seen); });
     const jump = async (top) => {
@@ -34,20 +34,20 @@ export async function lostMenuBar() {
     const { top } = document.getElementById('mdbook-menu-bar').getBoundingClientRect();
     await jump(0);
     return top > 0
-        ? [`after a jump upwards the menu bar lies ${Math.round(top)} px below the top`]
+        ? [`after a jump up the page, the menu bar is ${Math.round(top)} px below the top`]
         : [];
 }
 
-/** Where a finger would press an element, or what keeps it from that. */
+/** The point at which to click an element, or the reason why it cannot be clicked. */
 export function placeOf(element) {
     const { x, y, width, height } = element.getBoundingClientRect();
     const place = { x: x + width / 2, y: y + height / 2 };
     const hit = document.elementFromPoint(place.x, place.y);
     if (hit === null) {
-        return { fault: `is out of the window, at ${Math.round(place.x)}, ${Math.round(place.y)}` };
+        return { fault: `is off-screen at ${Math.round(place.x)}, ${Math.round(place.y)}` };
     }
     const names = [...hit.classList].map((it) => `.${it}`).join('');
-    return element.contains(hit) ? place : { fault: `lies under <${hit.localName}${names}>` };
+    return element.contains(hit) ? place : { fault: `is covered by <${hit.localName}${names}>` };
 }
 
 /**
@@ -62,10 +62,10 @@ export function visible(elements) {
     });
 }
 
-/** Parts that stick out of the window at a side, and that no box of theirs scrolls. */
+/** Elements that overflow the viewport horizontally, unless an ancestor scrolls or clips them. */
 export function partsOutside() {
     const width = document.documentElement.clientWidth;
-    // mdBook makes these two scroll or cut whatever is too wide, which would hide it.
+    // Ignore mdBook's outer containers: they scroll or clip all overflow, which would mask it.
     const around = new Set([document.body, document.documentElement]);
     for (const box of document.querySelectorAll('#mdbook-body-container, #mdbook-content')) {
         around.add(box);
@@ -82,7 +82,7 @@ export function partsOutside() {
         const { left, right, width: wide, height } = element.getBoundingClientRect();
         return wide > 0 && height > 0 && (right > width + 1 || left < -1);
     };
-    // The closed table of contents waits beyond the left edge.
+    // When closed, the table of contents is off-screen to the left.
     const isAside = (element) => element.closest('#mdbook-sidebar') !== null;
     const name = (element) => {
         const names = [...element.classList].map((it) => `.${it}`).join('');
@@ -91,31 +91,31 @@ export function partsOutside() {
     };
     const found = [...document.body.querySelectorAll('*')]
         .filter((it) => outside(it) && !isAside(it) && !isHeld(it) && it.checkVisibility());
-    // The outermost part is the one to look at.
+    // Report only the outermost elements.
     const all = new Set(found);
     return found.filter((it) => !all.has(it.parentElement)).map((it) => {
         const { left, right } = it.getBoundingClientRect();
         const by = Math.round(Math.max(right - width, -left));
-        return `${name(it)} sticks out of the window by ${by} px`;
+        return `${name(it)} overflows the viewport by ${by} px`;
     });
 }
 
-/** Pictures that did not load, and those that say nothing to who cannot see them. */
+/** Images that failed to load, and images and inline SVGs without alt text. */
 export function badPictures() {
     const found = [];
     for (const image of document.querySelectorAll('img')) {
         const source = image.getAttribute('src');
         if (!(image.complete && image.naturalWidth > 0)) {
-            found.push(`the image ${source} does not load`);
+            found.push(`the image ${source} failed to load`);
         }
         if (!image.alt.trim()) {
-            found.push(`the image ${source} has no alternative text`);
+            found.push(`the image ${source} has no alt text`);
         }
     }
     const say = (id) => document.getElementById(id)?.textContent.trim();
     for (const drawing of document.querySelectorAll('main svg')) {
         const isHidden = drawing.closest('[aria-hidden="true"]') !== null;
-        // A part of a larger drawing, which speaks for it.
+        // A nested SVG is covered by the alt text of the outer one.
         const isInside = drawing.parentElement.closest('svg') !== null;
         if (isHidden || isInside) {
             continue;
@@ -127,20 +127,20 @@ export function badPictures() {
         const where = drawing.closest('figure')?.querySelector('figcaption')?.textContent.trim()
             ?? drawing.outerHTML.slice(0, 60);
         if (drawing.getAttribute('role') !== 'img' || !text) {
-            found.push(`a drawing has no alternative text: ${where}`);
+            found.push(`an inline SVG has no alt text: ${where}`);
         }
     }
     return found;
 }
 
-/** What the page is made of, fonts apart; from a cache or not. */
+/** The uncompressed size of the page and its resources, cached or not, excluding fonts. */
 export function bytesLoaded() {
     return [...performance.getEntriesByType('navigation'), ...performance.getEntriesByType('resource')]
         .filter(({ name }) => !name.endsWith('.woff2'))
         .reduce((sum, { decodedBodySize }) => sum + decodedBodySize, 0);
 }
 
-/** The element with the focus: what it is, and whether a reader can see that it has it. */
+/** Describes the focused element, including whether its focus indicator is visible. */
 export function focused() {
     const element = document.activeElement;
     if (element === null || element === document.body) {

@@ -1,18 +1,17 @@
-// The keyboard alone: the Tab key reaches all that a mouse can press, and one sees where
-// it is.
+// Keyboard navigation: Tab reaches the controls, and the focus indicator is always visible.
 
 import { focused, settled } from './in-page.mjs';
 import { close, nameOf, open } from '../views.mjs';
 
-/** What must be reached before the text. */
+/** The IDs of the controls that Tab must reach before the main content. */
 const STOPS = ['sidebar-button', 'mdbook-theme-toggle', 'mdbook-search-toggle'];
 
-/** More stops than any page has before its text. */
+/** An upper bound on the number of tab stops before the main content. */
 const MOST_STOPS = 300;
 
 export async function check(browser, address, path, view, found) {
     const context = await open(browser, view);
-    const tell = (fault) => found(`the keyboard on ${path}`, nameOf(view), fault);
+    const tell = (fault) => found(`keyboard navigation on ${path}`, nameOf(view), fault);
     try {
         const page = await context.newPage();
         await page.goto(address + path);
@@ -33,11 +32,11 @@ async function walkToTheText(page, tell) {
         await page.evaluate(settled);
         const now = await page.evaluate(focused);
         if (now === null) {
-            tell(`the Tab key is lost after ${stop - 1} stops`);
+            tell(`focus is lost after ${stop - 1} tab stops`);
             return;
         }
         if (!now.isVisible) {
-            tell(`nothing shows that ${now.name} has the focus`);
+            tell(`${now.name} has no visible focus indicator`);
         }
         if (now.inMain) {
             STOPS.filter((id) => !reached.has(id))
@@ -46,7 +45,7 @@ async function walkToTheText(page, tell) {
         }
         reached.add(now.id);
     }
-    tell(`the Tab key does not reach the text in ${MOST_STOPS} stops`);
+    tell(`the Tab key does not reach the main content in ${MOST_STOPS} tab stops`);
 }
 
 async function skip(page, address, tell) {
@@ -54,15 +53,15 @@ async function skip(page, address, tell) {
     await page.keyboard.press('Tab');
     const first = await page.evaluate(focused);
     if (!first?.classes.includes('skip-link')) {
-        // Another link would lead to another page.
-        tell(`the first stop is ${first?.name ?? 'nothing'}, not the link to the text`);
+        // Pressing Enter on any other link would leave the page.
+        tell(`the first tab stop is ${first?.name ?? 'missing'}, not the skip link`);
         return;
     }
     await page.keyboard.press('Enter');
     await page.keyboard.press('Tab');
     const now = await page.evaluate(focused);
     if (!now?.inMain) {
-        tell(`after the link to the text the next stop is ${now?.name ?? 'nothing'}`);
+        tell(`after the skip link, the next tab stop is ${now?.name ?? 'missing'}`);
     }
 }
 
@@ -77,11 +76,11 @@ async function openTheContents(page, tell) {
         await page.evaluate(settled);
         if (await page.locator('#mdbook-sidebar').isVisible() !== (after === 'true')) {
             const visible = after === 'true' ? 'visible' : 'hidden';
-            tell(`the table of contents is not ${visible} after "${key}" on its button`);
+            tell(`the table of contents is not ${visible} after pressing "${key}" on its button`);
             return;
         }
         if (await state() !== after) {
-            tell('the button of the table of contents does not say whether it is open');
+            tell('the table of contents button has the wrong aria-expanded value');
         }
     }
 }

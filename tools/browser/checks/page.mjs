@@ -1,5 +1,5 @@
-// One page at one width: does it load, fit, and say what it shows, in one theme and in others, and
-// do its diagrams step?
+// Checks one page at one viewport width: loading, overflow, accessibility, each theme, and the
+// controls of its diagrams.
 
 import { SCOPES, accessibilityFaults, colourFaults } from './accessibility.mjs';
 import { badPictures, bytesLoaded, lostMenuBar, partsOutside, settled } from './in-page.mjs';
@@ -7,25 +7,25 @@ import { step } from './stepper.mjs';
 import { WIDTHS, nameOf } from '../views.mjs';
 
 /**
- * What a page may move when it is opened for the first time, its fonts apart. Counted as the
- * files are: a host that compresses them moves a fraction of it.
+ * The size budget for a page's initial load, excluding fonts. Sizes are uncompressed; a server that
+ * compresses responses transfers far less.
  */
 export const MOST_BYTES = 500 * 1024;
 
-/** Listens to all that goes wrong while a page is open. */
+/** Returns an array that collects the page's errors and its failed or cross-origin requests. */
 export function listen(page, origin) {
     const faults = [];
     page.on('console', (message) => {
-        // Requests that fail are told below, with their addresses.
+        // Failed requests are reported below, with their URLs.
         if (message.type() === 'error' && !message.text().startsWith('Failed to load resource')) {
             faults.push(`console: ${message.text()}`);
         }
     });
-    page.on('pageerror', (error) => faults.push(`a script failed: ${error.message}`));
+    page.on('pageerror', (error) => faults.push(`uncaught exception: ${error.message}`));
     page.on('request', (request) => {
         const { protocol, origin: from } = new URL(request.url());
         if (protocol.startsWith('http') && from !== origin) {
-            faults.push(`asks another host: ${request.url()}`);
+            faults.push(`request to another host: ${request.url()}`);
         }
     });
     page.on('requestfailed', (request) => {
@@ -34,19 +34,18 @@ export function listen(page, origin) {
     page.on('response', (response) => {
         if (response.status() >= 400) {
             const path = response.url().replace(origin, '');
-            faults.push(`the request for ${path} got ${response.status()}`);
+            faults.push(`the request for ${path} returned ${response.status()}`);
         }
     });
     return faults;
 }
 
 /**
- * Opens the page in the first of the themes, changes to each of the others the way a reader
- * does, and calls `found` with each fault. Returns the bytes that its first load moves, fonts
- * apart.
+ * Opens the page in the first theme, switches to each of the others through the theme menu, and
+ * calls `found` with each finding. Returns the initial load size in bytes, excluding fonts.
  *
- * With `brief`, it skips what all pages share: the table of contents, and most controls of
- * diagrams. It also checks the page's structure only at the largest width.
+ * With `brief`, it skips the shared elements: the table of contents and most diagram controls. It
+ * also checks the document structure only in the widest viewport.
  */
 export async function check(windows, address, path, { width, themes, brief = false }, found) {
     const briefScope = width < WIDTHS.at(-1) ? SCOPES.scrolling : SCOPES.withoutContents;
@@ -62,7 +61,7 @@ export async function check(windows, address, path, { width, themes, brief = fal
         const bytes = await page.evaluate(bytesLoaded);
         if (bytes > MOST_BYTES) {
             const kib = Math.ceil(bytes / 1024);
-            tell(`its first load moves ${kib} KiB, fonts apart, of ${MOST_BYTES / 1024}`);
+            tell(`initial load is ${kib} KiB excluding fonts (limit: ${MOST_BYTES / 1024} KiB)`);
         }
         (await page.evaluate(badPictures)).forEach(tell);
         (await page.evaluate(partsOutside)).forEach(tell);
@@ -90,7 +89,7 @@ export async function check(windows, address, path, { width, themes, brief = fal
     }
 }
 
-/** Chooses the theme in the page's menu, and waits until it shows. */
+/** Selects a theme in the page's menu and waits until it has been applied. */
 async function change(page, theme) {
     await page.evaluate((id) => document.getElementById(id).click(), `mdbook-theme-${theme}`);
     await page.waitForFunction(() => {

@@ -1,10 +1,10 @@
-// Without scripts: the text is there, the contents open, and a diagram shows all of itself.
+// Without JavaScript, the text is visible, the table of contents opens and diagrams show in full.
 
 import { partsOutside, visible } from './in-page.mjs';
 import { HEIGHT, PATIENCE, close } from '../views.mjs';
 
 const WIDTH = 390;
-const VIEW = `${WIDTH} px without scripts`;
+const VIEW = `${WIDTH} px without JavaScript`;
 
 export async function check(browser, address, path, found) {
     const context = await browser.newContext({
@@ -17,9 +17,9 @@ export async function check(browser, address, path, found) {
         const page = await context.newPage();
         await page.goto(address + path);
         if (!await page.locator('main h1').first().isVisible()) {
-            tell('the title does not show');
+            tell('the title is not visible');
         }
-        // The diagram of a run that can be continued is folded.
+        // Diagrams of runs that the reader can continue start out collapsed.
         for (const summary of await page.locator('.live > details > summary').all()) {
             await summary.click();
         }

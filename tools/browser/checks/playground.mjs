@@ -1,5 +1,5 @@
-// The playground, used as readers use it: with a mouse, with the keyboard alone, on a narrow phone,
-// without motion, with a wrong link, and without its module.
+// Exercises the playground as readers would: with a mouse, with only the keyboard, on a narrow
+// phone, with reduced motion, from an invalid link, and without its WebAssembly module.
 
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -11,10 +11,10 @@ import { close, nameOf, open, THEMES } from '../views.mjs';
 const PAGE = 'playground.html';
 const [DAY, NIGHT] = THEMES;
 const DESK = { width: 1280, theme: DAY };
-/** The narrowest phones that are in use. */
+/** The viewport of the narrowest phones in use. */
 const NARROW = { width: 360, theme: NIGHT };
 
-/** More steps than any election takes, also if the first one ends without a winner. */
+/** Enough steps to elect a leader, even if the first election has no winner. */
 const MOST_STEPS = 100;
 
 /** Whether the site was built with the playground. */
@@ -26,7 +26,7 @@ export function isIn(folder) {
     }
 }
 
-/** The playground of a page. Each check is a reader who does one thing. */
+/** Drives the playground on a page. Each check below acts out one thing that a reader does. */
 class Playground {
     constructor(page) {
         this.page = page;
@@ -39,19 +39,19 @@ class Playground {
         return this.root.getByRole('button', { name, exact: true });
     }
 
-    /** Starts it and pauses. Without motion, every step is shown at once. */
+    /** Starts the playground and pauses it. With reduced motion, each step renders immediately. */
     async start() {
         await this.page.getByRole('button', { name: 'Start', exact: true }).click();
         await this.button('Pause').click();
     }
 
-    /** The number of a node opens its menu, whose first entry is "Stop". */
+    /** A node's number key opens its menu, where the first item is "Stop". */
     async stopNodeOne() {
         await this.page.keyboard.press('1');
         await this.page.keyboard.press('Enter');
     }
 
-    /** The number of the leader, after as many steps as it takes. */
+    /** Steps until there is exactly one leader, and returns its name. */
     async nextLeader(step) {
         for (let count = 0; count < MOST_STEPS; count += 1) {
             if (await this.leader.count() === 1) {
@@ -68,9 +68,9 @@ async function stopTheLeader({ playground, page, tell }) {
     page.on('request', (request) => loaded.push(new URL(request.url()).pathname));
     await page.reload();
     await page.evaluate(settled);
-    // Its files are in a folder of their own.
+    // The playground's files have their own folder.
     loaded.filter((path) => /\/playground-\w+\//.test(path))
-        .forEach((path) => tell(`${path} is loaded before anybody starts to play`));
+        .forEach((path) => tell(`${path} is loaded before the playground is started`));
     await playground.start();
     const step = () => playground.button('Step').click();
     const first = await playground.nextLeader(step);
@@ -94,27 +94,27 @@ async function useOnlyTheKeyboard({ playground, page, tell }) {
     await page.keyboard.press('p');
     await playground.button('Play').waitFor();
     const first = await playground.nextLeader(() => page.keyboard.press('ArrowRight'));
-    // The leader's own key opens its menu, whose first entry is "Stop".
+    // The leader's number key opens its menu, where the first item is "Stop".
     await page.keyboard.press(first.slice(1));
     await page.keyboard.press('Enter');
     const second = await playground.nextLeader(() => page.keyboard.press('ArrowRight'));
     if (first === second) {
-        tell(`${first} is still the leader after the keyboard has stopped it`);
+        tell(`${first} is still the leader after it was stopped with the keyboard`);
     }
     if (!page.url().includes(PAGE)) {
-        tell('an arrow key turns the page');
+        tell('an arrow key navigates to another page');
     }
     for (const key of ['Enter', ' ']) {
         await playground.leader.focus();
         await page.keyboard.press(key);
         if (!await playground.root.getByRole('menu').isVisible()) {
-            tell(`the key "${key}" does not open the menu of a node`);
+            tell(`pressing "${key}" does not open the node's menu`);
         }
         await page.keyboard.press('Escape');
     }
 }
 
-/** If the focused element is disabled or removed, mdBook turns the page at the next arrow key. */
+/** If the focused element is disabled or removed, the next arrow key makes mdBook change pages. */
 async function keepTheFocus({ playground, page, tell }) {
     await playground.start();
     const hasFocus = () => playground.root.evaluate((it) => it.contains(document.activeElement));
@@ -122,7 +122,7 @@ async function keepTheFocus({ playground, page, tell }) {
     await playground.button('Undo').click();
     await page.evaluate(settled);
     if (!await hasFocus()) {
-        tell('the last "Undo" loses the focus');
+        tell('focus is lost after the last "Undo"');
     }
     const message = playground.root.locator('.message');
     for (let count = 0; count < MOST_STEPS && await message.count() === 0; count += 1) {
@@ -135,10 +135,10 @@ async function keepTheFocus({ playground, page, tell }) {
         }
         await page.keyboard.press('ArrowRight');
     }
-    tell('a message that arrives loses the focus');
+    tell('focus is lost when the focused message is delivered');
 }
 
-/** After a panic, an instance of the module answers no more. */
+/** Simulates a panic, after which every call to that WebAssembly instance fails. */
 async function surviveAPanic({ playground, page, tell }) {
     await page.addInitScript(() => {
         const { instantiate, Instance } = WebAssembly;
@@ -167,10 +167,10 @@ async function surviveAPanic({ playground, page, tell }) {
     await playground.notice.filter({ hasText: 'The engine has failed' }).waitFor();
     await playground.button('Step').click();
     if (await playground.notice.textContent() !== '') {
-        tell('the engine stays dead');
+        tell('the engine does not recover from the panic');
     }
     if (await playground.root.locator('.node.down').count() !== 1) {
-        tell('the run is lost');
+        tell('the run is not restored after the panic');
     }
 }
 
@@ -202,9 +202,9 @@ async function avoidMotion({ playground, page, tell }) {
         }
         return seen.size;
     });
-    // One step may come in between.
+    // The simulation may advance one step during these frames.
     if (places > 2) {
-        tell('messages fly although the reader wants no motion');
+        tell('messages are animated despite prefers-reduced-motion');
     }
 }
 
@@ -212,7 +212,7 @@ async function openAWrongLink({ playground, page, tell }) {
     await page.goto(`${page.url()}#p1.wrong`);
     await playground.notice.filter({ hasText: 'This link does not work.' }).waitFor();
     if (!await playground.button('Play').isVisible()) {
-        tell('after a wrong link there is nothing to play with');
+        tell('the "Play" button is not visible after opening an invalid link');
     }
 }
 
@@ -224,7 +224,7 @@ async function openARightLink({ playground, page, tell }) {
     await playground.button('Play from the start').waitFor();
     const again = await playground.leader.locator('.name').textContent();
     if (again.trim() !== leader) {
-        tell(`the address shows the leader ${again}, not ${leader}`);
+        tell(`after a reload, the leader is ${again}, not ${leader}`);
     }
 }
 
@@ -234,12 +234,12 @@ async function keepTheAddress({ playground, page, tell }) {
     await playground.stopNodeOne();
     await playground.button('Undo').click();
     if (page.url() !== before) {
-        tell('the address still has an action that was undone');
+        tell('the URL still contains an action that was undone');
     }
     const undone = page.url();
     await playground.button('New cluster').click();
     if (page.url() === undone) {
-        tell('the address does not name the new cluster');
+        tell('the URL does not change after "New cluster"');
     }
 }
 
@@ -254,11 +254,11 @@ async function lackWebAssembly({ page, tell }) {
     await page.reload();
     await page.getByText('needs WebAssembly').waitFor();
     if (await page.locator('.live-start').count() > 0) {
-        tell('there is a button that cannot work');
+        tell('the start button is shown although WebAssembly is unavailable');
     }
 }
 
-/** On a chapter's page: from the diagram to the playground, and back. */
+/** On a chapter page, switches from the diagram to the playground and back. */
 async function continueARun({ playground, page, tell }) {
     const start = page.getByRole('button', { name: 'Play with this cluster', exact: true }).first();
     const diagrams = page.locator('.live figure');
@@ -274,23 +274,23 @@ async function continueARun({ playground, page, tell }) {
     (await page.evaluate(partsOutside)).forEach(tell);
     await playground.button('Back to the diagram').click();
     if (await diagrams.count() !== before) {
-        tell('the diagram does not come back');
+        tell('the diagram is not restored');
     }
 }
 
 const CHECKS = [
     ['stop the leader', DESK, stopTheLeader],
     ['stop the leader', NARROW, stopTheLeader],
-    ['the keyboard alone', DESK, useOnlyTheKeyboard],
+    ['keyboard only', DESK, useOnlyTheKeyboard],
     ['seven nodes', NARROW, fitOnAPhone],
     ['seven nodes', { ...NARROW, theme: DAY }, fitOnAPhone],
-    ['the focus', DESK, keepTheFocus],
-    ['no motion', DESK, avoidMotion],
-    ['a panic', DESK, surviveAPanic],
-    ['a huge link', DESK, openAHugeLink],
-    ['a wrong link', DESK, openAWrongLink],
-    ['a right link', DESK, openARightLink],
-    ['the address', DESK, keepTheAddress],
+    ['focus', DESK, keepTheFocus],
+    ['reduced motion', DESK, avoidMotion],
+    ['panic', DESK, surviveAPanic],
+    ['oversized link', DESK, openAHugeLink],
+    ['invalid link', DESK, openAWrongLink],
+    ['valid link', DESK, openARightLink],
+    ['URL', DESK, keepTheAddress],
     ['no module', DESK, missTheModule],
     ['no WebAssembly', DESK, lackWebAssembly],
 ];
@@ -301,12 +301,12 @@ export function withRun(folder, names) {
     return names.filter((name) => run.test(readFileSync(join(folder, name), 'utf8')));
 }
 
-/** One job for each of these pages. */
+/** One job per page in `names`, which continues the first run on that page. */
 export function runJobs(address, names, found) {
     return names.map((name) => job(address, name, [name, NARROW, continueARun], found));
 }
 
-/** One job for each check, or only for those with this name. */
+/** One job for each check, or just for the checks named `only` if it is given. */
 export function jobs(address, found, only) {
     const wanted = CHECKS.filter(([name]) => only === undefined || name === only);
     return wanted.map((check) => job(address, PAGE, check, found));
@@ -322,7 +322,7 @@ function job(address, path, [name, view, check], found) {
             await page.goto(address + path);
             await check({ playground: new Playground(page), page, tell });
             if (check !== missTheModule) {
-                // A page that is loaded again may still be waiting for its icon.
+                // A reload can abort a pending favicon request.
                 faults.filter((fault) => !fault.includes('/favicon')).forEach(tell);
             }
         } catch (error) {

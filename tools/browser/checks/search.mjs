@@ -1,14 +1,14 @@
-// The search: it finds words that the book has, and the result opens.
+// Checks that search finds a known chapter and that the result opens.
 
 import { accessibilityFaults } from './accessibility.mjs';
 import { settled } from './in-page.mjs';
 import { listen } from './page.mjs';
 import { close, nameOf, open } from '../views.mjs';
 
-/** The title of a chapter, and the chapter. */
+/** A chapter's title, used as the query, and the page that should be the first result. */
 const KNOWN = { words: 'asynchronous storage writes', page: '09-asynchronous-storage-writes.html' };
 
-/** Fails with the first error of the page: who waits for its answer need not wait any longer. */
+/** Rejects on the page's first error, so that the caller need not wait for a timeout. */
 function failure(page) {
     const failed = new Promise((_, fail) => {
         page.on('pageerror', fail);
@@ -18,14 +18,14 @@ function failure(page) {
             }
         });
     });
-    // It may fail before anybody waits.
+    // Avoid an unhandled rejection if this rejects before it is awaited.
     failed.catch(() => {});
     return failed;
 }
 
 export async function check(browser, address, view, found) {
     const context = await open(browser, view);
-    const tell = (fault) => found('the search', nameOf(view), fault);
+    const tell = (fault) => found('search', nameOf(view), fault);
     try {
         const page = await context.newPage();
         const faults = listen(page, new URL(address).origin);
@@ -33,7 +33,7 @@ export async function check(browser, address, view, found) {
         await page.goto(address);
         await page.keyboard.press('/');
         await page.keyboard.type(KNOWN.words);
-        // There are results for half of the words too.
+        // Partial queries have results too, so wait for the header to show the full query.
         const answer = page.locator('#mdbook-searchresults-header', { hasText: KNOWN.words });
         await Promise.race([answer.waitFor(), failed]);
         const [first] = await page.locator('#mdbook-searchresults a').all();
@@ -49,7 +49,7 @@ export async function check(browser, address, view, found) {
         await page.locator('main mark').first().waitFor();
         faults.forEach(tell);
     } catch (error) {
-        tell(`"${KNOWN.words}" was not found and opened: ${error.message.split('\n')[0]}`);
+        tell(`could not find and open "${KNOWN.words}": ${error.message.split('\n')[0]}`);
     } finally {
         close(context);
     }

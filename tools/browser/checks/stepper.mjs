@@ -1,18 +1,17 @@
-// A diagram that one can step through: each of its controls does what it says, and stays where
-// the finger is.
+// Checks step-through diagrams: each control does what its label says and stays under the pointer.
 //
-// The page answers a click or a key before the browser has done with it. So nothing here waits for
-// an answer: it is there at once, or it is a fault.
+// The page handles clicks and key presses synchronously, so nothing here waits for a response. If
+// the page has not updated immediately, that is a finding.
 
 import { drawn, placeOf } from './in-page.mjs';
 
 /**
- * Steps through all the diagrams of a page that is open, and calls `found` with their faults. With
- * `brief`, it uses only "Step forward", whose position depends on the diagram.
+ * Steps through every diagram on an open page and calls `found` with each finding. With `brief`, it
+ * uses only "Step forward", whose position depends on the diagram.
  */
 export async function step(page, found, { brief = false } = {}) {
     const figures = page.locator('figure.stepper');
-    // The diagram of a run that can be continued is folded.
+    // Diagrams of runs that the reader can continue start out collapsed.
     await page.locator('.live > details').evaluateAll((all) => all.forEach((it) => (it.open = true)));
     for (let index = 0; index < await figures.count(); index += 1) {
         const tell = (fault) => found(`diagram ${index + 1}: ${fault}`);
@@ -22,7 +21,7 @@ export async function step(page, found, { brief = false } = {}) {
             tell(error.message.split('\n')[0]);
         }
     }
-    // What is looked at next in this window has no pointer over it.
+    // Move the pointer away so that it does not affect the next check in this window.
     await page.mouse.move(-1, -1);
 }
 
@@ -33,11 +32,11 @@ async function walk(page, figure, tell, brief) {
     const press = async (name) => {
         await page.evaluate(drawn);
         if (await button(name).count() === 0) {
-            throw new Error(`there is no button "${name}"`);
+            throw new Error(`there is no "${name}" button`);
         }
         const { x, y, fault } = await button(name).evaluate(placeOf);
         if (fault) {
-            throw new Error(`the button "${name}" ${fault}`);
+            throw new Error(`the "${name}" button ${fault}`);
         }
         await page.mouse.click(x, y);
     };
@@ -45,13 +44,13 @@ async function walk(page, figure, tell, brief) {
     const expect = async (start, when) => {
         const said = await says.textContent();
         if (!said.startsWith(start)) {
-            throw new Error(`${when} it should say "${start}…", and says "${said.slice(0, 40)}…"`);
+            throw new Error(`${when}: expected "${start}…", got "${said.slice(0, 40)}…"`);
         }
     };
     const at = (number) => `${Math.min(number, last)} of ${last}:`;
     const all = `All ${last} steps`;
 
-    await expect(all, 'at first');
+    await expect(all, 'initially');
     await press('Step forward');
     await expect(at(1), 'after "Step forward"');
     if (brief) {
@@ -63,7 +62,7 @@ async function walk(page, figure, tell, brief) {
     await expect(at(2), 'after the second "Step forward"');
     const hidden = await figure.locator('.curtain').getAttribute('height');
     if (last > 2 && !(Number(hidden) > 0)) {
-        tell('at the second step the whole diagram shows');
+        tell('the whole diagram is already visible at step 2');
     }
     await press('Step back');
     await expect(at(1), 'after "Step back"');
@@ -80,21 +79,24 @@ async function walk(page, figure, tell, brief) {
     await expect(at(last), 'with the slider at its end');
     await page.evaluate(holdTimer);
     await press('Play');
-    await expect(at(1), 'when it plays');
+    await expect(at(1), 'after "Play"');
     await page.evaluate(() => globalThis.beat());
-    await expect(at(2), 'when it plays on');
+    await expect(at(2), 'after one timer tick');
     await press('Pause');
     if (!await button('Play').isVisible()) {
-        tell('after a pause there is no button to play on');
+        tell('the "Play" button is not visible after "Pause"');
     }
     await press('Show all');
     await expect(all, 'after "Show all"');
-    // A pointer tells what it points at; the event itself, since words may lie above.
+    // Hovering shows an event's description. Dispatch directly, because text may cover the event.
     await figure.locator('g.event').first().dispatchEvent('pointerover');
-    await expect(at(1), 'with the pointer at the first event');
+    await expect(at(1), 'when hovering over the first event');
 }
 
-/** Runs in the page: what plays goes on when this says so, however busy the machine is. */
+/**
+ * Runs in the page. Stubs `setInterval` so that playback advances only when `beat` is called,
+ * however busy the machine is.
+ */
 function holdTimer() {
     globalThis.setInterval = (beat) => {
         globalThis.beat = beat;
@@ -102,7 +104,7 @@ function holdTimer() {
     };
 }
 
-/** From the first step to the last, "Step forward" stays under the finger that presses it. */
+/** Checks that "Step forward" stays under the pointer from the first step to the last. */
 async function pressToTheEnd(page, button, last) {
     const place = await button.evaluate(placeOf);
     let now = { step: 1, scrolled: true };
@@ -110,12 +112,12 @@ async function pressToTheEnd(page, button, last) {
         await page.evaluate(drawn);
         now = await button.evaluate(pressOn, { ...place, step: now.step, last });
         if (now.fault) {
-            throw new Error(`at step ${now.step} ${now.fault}`);
+            throw new Error(`at step ${now.step}, ${now.fault}`);
         }
     }
 }
 
-/** Runs in the page: presses until the last step is there, or the page has scrolled. */
+/** Runs in the page. Clicks the button until the last step is reached or the page scrolls. */
 function pressOn(button, { x, y, step, last }) {
     const before = window.scrollY;
     for (let now = step; ; now += 1) {
@@ -124,7 +126,7 @@ function pressOn(button, { x, y, step, last }) {
             const { top, height } = button.getBoundingClientRect();
             const by = Math.round(top + height / 2 - y);
             const fault = `"Step forward" has moved by ${by} px, and <${under.localName}`
-                + ` class="${under.className}"> is under the finger`;
+                + ` class="${under.className}"> is under the pointer`;
             return { step: now, fault };
         }
         const scrolled = window.scrollY !== before;

@@ -1,4 +1,4 @@
-// A copy of the built book that faults are planted in. `SITE` says where the book is, if not in
+// A copy of the built book for tests to inject faults into. Set `SITE` if the book is not in
 // target/book.
 
 import assert from 'node:assert/strict';
@@ -15,16 +15,16 @@ export const PAGE = 'glossary.html';
 export const PHONE = { width: 390, theme: 'light' };
 export const DESK = { width: 1280, theme: 'light' };
 
-/** The page with its title and what is planted, and no more: that is quick to look at. */
+/** Replaces the main content after the title with `html`, which keeps the page quick to check. */
 export const inMain = (html) => (page) => (
     page.replace(/(<main>.*?<\/h1>).*(?=<\/main>)/s, (_, title) => title + html)
 );
 export const atEnd = (html) => (page) => page.replace('</main>', () => `${html}</main>`);
 
-/** One of the faults has all of these words. */
+/** Asserts that at least one finding contains all of `words`. */
 export function assertNamed(faults, ...words) {
     const named = faults.some((fault) => words.every((word) => fault.includes(word)));
-    assert.ok(named, `no fault names ${words.join(' and ')}; found:\n${faults.join('\n')}`);
+    assert.ok(named, `no finding contains ${words.join(' and ')}; found:\n${faults.join('\n')}`);
 }
 
 export class Site {
@@ -46,12 +46,12 @@ export class Site {
         return readdirSync(this.folder).find((name) => name.startsWith(start));
     }
 
-    /** The faults that a check tells while a file of the site is changed. */
+    /** Applies `change` to a file, runs `check`, restores the file and returns the findings. */
     async faultsWith(name, change, check) {
         const file = join(this.folder, name);
         const whole = readFileSync(file);
         const changed = change(whole.toString('utf8'));
-        assert.notEqual(changed, whole.toString('utf8'), `nothing was planted in ${name}`);
+        assert.notEqual(changed, whole.toString('utf8'), `no fault was injected into ${name}`);
         writeFileSync(file, changed);
         const faults = [];
         try {

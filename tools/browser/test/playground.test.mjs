@@ -1,4 +1,4 @@
-// The checks of the playground find the faults that they are for.
+// Tests that the playground checks report injected faults.
 
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
@@ -23,14 +23,14 @@ const PLANTED = [
     ['a menu that does nothing', 'playground-choices.js', '{ stop: id }', '{ reconnect: id }',
         'stop the leader', 'is still the leader after it was stopped'],
     ['arrow keys that do nothing', 'playground-main.js', 'ArrowRight:', 'ArrowNowhere:',
-        'the keyboard alone', ''],
-    ['messages that fly for readers who want no motion', 'playground-player.js',
+        'keyboard only', ''],
+    ['messages that are animated despite reduced motion', 'playground-player.js',
         '"(prefers-reduced-motion: reduce)"', '"(width < 0px)"',
-        'no motion', 'messages fly'],
+        'reduced motion', 'messages are animated'],
 ];
 
 for (const [name, file, from, to, check, words] of PLANTED) {
-    test(`${name} is named`, async (context) => {
+    test(`reports ${name}`, async (context) => {
         if (!playground.isIn(site.folder)) {
             context.skip('the book was built without the playground');
             return;
