@@ -1,5 +1,5 @@
-//! Generates the messages and services from the files in `proto/`. With `protox`, this needs no
-//! `protoc`.
+//! Generates the messages and services from the files in `proto/`. It uses `protox`, so `protoc`
+//! need not be installed.
 
 use std::path::Path;
 

@@ -1,8 +1,8 @@
 //! Compares this chapter's program with chapter 11's, and with the disk and the network.
 //!
 //! `cargo bench -p ch12-write-ahead-log` starts three nodes of each program as processes, with
-//! their files below the working directory, and prints the table that the page shows. The
-//! measurements alternate, so that other load on the machine affects all of them equally.
+//! their files under the working directory, and prints the table shown in the chapter. The
+//! measurements are interleaved, so that background load affects them all equally.
 
 use std::fs::{self, File};
 use std::io::{self, Read, Write};
@@ -18,7 +18,7 @@ use raft_node::disk::{DataFile, Directory, RealDirectory};
 /// The number of times that each measurement is repeated. The table shows medians.
 const ROUNDS: usize = 9;
 
-/// The number of operations in a measurement that does one at a time.
+/// The number of operations in each sequential measurement.
 const ONE_BY_ONE: u32 = 100;
 
 /// The number of commands in flight when the throughput is measured.
@@ -27,8 +27,8 @@ const IN_FLIGHT: u32 = 256;
 /// The number of commands that each cluster applies before the first measurement.
 const LOG: u32 = 20_000;
 
-/// The numbers of commands for the measurement with [`IN_FLIGHT`] commands in flight. Chapter 11
-/// gets fewer, because a longer log makes it slower.
+/// The number of commands in each throughput measurement. Chapter 11 gets fewer, because it slows
+/// down as its log grows.
 const OLD_COMMANDS: u32 = 2_000;
 const NEW_COMMANDS: u32 = 50_000;
 
@@ -41,7 +41,7 @@ impl Cluster {
             let directory = place.join(format!("{chapter}-{id}")).display().to_string();
             let id = id.to_string();
             let program = [chapter, "--stop-at-end", "--data-dir", &directory];
-            // No snapshot shortens the log during the measurement.
+            // Keep snapshots from compacting the log during the measurement.
             let options = ["--id", &id, "--snapshot-every", "1000000"];
             NodeProcess::start(&[&program, &options, begin].concat())
         };
@@ -75,7 +75,7 @@ impl Cluster {
     }
 }
 
-/// The duration of a small durable write to a file with reserved space.
+/// Returns the mean time to write and sync a small record in a preallocated file.
 fn sync_time(file: &File) -> io::Result<Duration> {
     let began = Instant::now();
     for number in 0..ONE_BY_ONE {
@@ -123,7 +123,7 @@ fn majority_sync_time(files: &[File; 3]) -> io::Result<Duration> {
     })
 }
 
-/// A connection on this machine, with an echo at its other end.
+/// Returns a loopback connection to an echo server.
 fn echo() -> io::Result<TcpStream> {
     let listener = TcpListener::bind("127.0.0.1:0")?;
     let here = TcpStream::connect(listener.local_addr()?)?;
@@ -137,7 +137,7 @@ fn echo() -> io::Result<TcpStream> {
     Ok(here)
 }
 
-/// The duration of a network round trip.
+/// Returns the mean round-trip time.
 fn round_trip(connection: &mut TcpStream) -> io::Result<Duration> {
     let mut bytes = [0; 200];
     let began = Instant::now();
@@ -219,7 +219,7 @@ fn measure(place: &Path) -> io::Result<()> {
 
 fn main() -> ExitCode {
     let mut arguments = std::env::args_os().skip(1);
-    // This program also runs the nodes: the first argument is then the chapter.
+    // The nodes run this same binary, with the chapter as the first argument.
     match arguments.next() {
         Some(chapter) if chapter == "11" => {
             return ch11_persistence_shutdown::cli::main(
@@ -231,7 +231,7 @@ fn main() -> ExitCode {
         }
         _ => {}
     }
-    // Not in the system's temporary directory, which may be in memory.
+    // Avoid the system's temporary directory, which may be in memory.
     let place = format!("bench-{}", std::process::id());
     let place = Path::new(&place);
     let measured = measure(place);

@@ -25,8 +25,8 @@ fn tell(out: &mut dyn Write) -> Result<()> {
         ("unit", "steps"),
     ];
     let mut cluster = SteppedCluster::new(3)?;
-    // The first command of a node also opens a session, which adds an entry to the log. So propose
-    // a command before the trace begins.
+    // A node's first command also opens a session, which adds a log entry. Get that out of the way
+    // before the trace begins.
     cluster.propose(1, &0)?;
     cluster.settle()?;
     cluster.hold_disk(1);

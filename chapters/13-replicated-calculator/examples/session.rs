@@ -1,8 +1,7 @@
-//! Runs the commands of the chapter's page: `cargo book check` compares the output with the page.
+//! Runs the commands shown in the chapter, so that `cargo book check` can verify their output.
 //!
-//! It starts the demonstration, and then runs each argument like a command that a reader types.
-//! Only a few forms of `curl` and `kill` are supported, and they reach only the nodes of the
-//! demonstration.
+//! It starts the demo, and then runs each argument as if a reader had typed it. Only a few forms of
+//! `curl` and `kill` are supported, and they can reach only the demo's nodes.
 
 use std::collections::BTreeMap;
 use std::error::Error;
@@ -13,13 +12,12 @@ use std::time::{Duration, Instant};
 
 type Result<T> = std::result::Result<T, Box<dyn Error>>;
 
-/// The maximum time for the cluster to elect a leader.
+/// How long to wait for the cluster to elect a leader.
 const ELECTION: Duration = Duration::from_secs(30);
 
 fn main() -> ExitCode {
     let commands: Vec<String> = std::env::args().skip(1).collect();
-    // This program also runs as the demonstration and as each node. Those processes are started
-    // with options.
+    // The demo and its nodes run this same binary. Their arguments start with an option.
     if commands.first().is_some_and(|word| word.starts_with("--")) {
         return match tokio::runtime::Runtime::new() {
             Ok(runtime) => runtime.block_on(ch13_replicated_calculator::cli::main()),
@@ -42,16 +40,16 @@ fn main() -> ExitCode {
     }
 }
 
-/// The running demonstration.
+/// The running demo.
 struct Demo {
     process: Child,
     output: BufReader<ChildStdout>,
-    /// The lines that it printed at the start.
+    /// The lines that it printed at startup.
     greeting: Vec<String>,
     nodes: BTreeMap<u16, Node>,
 }
 
-/// A node. If the port that the page shows was in use, the node uses a different port.
+/// A node of the demo. It uses a different port if the one shown in the chapter is taken.
 struct Node {
     address: String,
     process: String,
@@ -61,7 +59,7 @@ struct Node {
 impl Demo {
     fn start() -> Result<Self> {
         let mut process = Command::new(std::env::current_exe()?)
-            // Restart a killed node sooner than by default, so that this program takes less time.
+            // Shorten the restart delay to save time.
             .args(["--demo", "--restart-after", "1000"])
             .stdout(Stdio::piped())
             .spawn()?;
@@ -109,7 +107,7 @@ impl Demo {
         Ok(())
     }
 
-    /// Prints the greeting with the usual ports.
+    /// Prints the greeting, with the default ports substituted for the actual ones.
     fn greet(&self) {
         for line in &self.greeting {
             let mut line = line.clone();
@@ -176,7 +174,7 @@ impl Demo {
         self.wait_for_leader()
     }
 
-    /// Stops the demonstration, which stops its nodes. Returns the rest of its output.
+    /// Stops the demo, and with it the nodes. Returns the rest of its output.
     fn stop(&mut self) -> String {
         // If the process has exited, its id may have been reused.
         if let Ok(None) = self.process.try_wait() {
@@ -217,7 +215,7 @@ impl Drop for Demo {
 }
 
 impl Node {
-    /// Reads a line such as `Node 1 answers at 127.0.0.1:8001, process 4242`.
+    /// Parses a line such as `Node 1 answers at 127.0.0.1:8001, process 4242`.
     fn from_line(line: &str) -> Option<Node> {
         let address = line
             .split([' ', ','])
@@ -231,7 +229,7 @@ impl Node {
     }
 }
 
-/// Sends a request, and returns the response with its head.
+/// Sends a request, and returns the response, including its status line and headers.
 fn ask(address: &str, method: &str, path: &str, headers: &str) -> Result<String> {
     let mut connection = TcpStream::connect(address)?;
     write!(
@@ -243,7 +241,7 @@ fn ask(address: &str, method: &str, path: &str, headers: &str) -> Result<String>
     Ok(response)
 }
 
-/// Splits a command as a shell does. Single and double quotes are enough for the page.
+/// Splits a command into words like a shell. The chapter needs only single and double quotes.
 fn words(command: &str) -> Vec<String> {
     let mut words = vec![String::new()];
     let mut quote = None;

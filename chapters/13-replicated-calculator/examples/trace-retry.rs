@@ -1,5 +1,5 @@
-//! Writes the trace of a request that is repeated after its node was killed. The diagram of chapter
-//! 13 is drawn from this trace. The calculator's nodes run here one step at a time.
+//! Writes the trace of a request that is retried after its node is killed. The diagram in chapter
+//! 13 is drawn from this trace. The calculator's nodes run one step at a time.
 
 use std::io::{Write, stdout};
 use std::process::ExitCode;
@@ -38,7 +38,7 @@ fn main() -> ExitCode {
     }
 }
 
-/// The request that is repeated.
+/// The request that is retried.
 fn request() -> Keyed<Command> {
     let key = Key::new("k").expect("it is short");
     Keyed::new(Command::Add(5), Some(key))
@@ -56,7 +56,7 @@ fn words(command: &[u8]) -> String {
 struct Story<W> {
     nodes: Nodes,
     trace: Writer<W>,
-    /// The number of the last step before the trace.
+    /// The last step before the trace begins.
     begin: u64,
 }
 
@@ -139,7 +139,7 @@ impl<W: Write> Story<W> {
         Ok(true)
     }
 
-    /// Applies committed entries, and writes the value if it changes.
+    /// Applies committed entries, and records the value in the trace if it changes.
     fn apply(&mut self, id: NodeId) -> Result<()> {
         if !self.nodes.has_to_apply(id) {
             return Ok(());
@@ -154,7 +154,7 @@ impl<W: Write> Story<W> {
         self.note(id, &what)
     }
 
-    /// Lets time pass until there is a new leader, and returns its id.
+    /// Ticks the nodes until there is a new leader, and returns its id.
     fn elect(&mut self) -> Result<NodeId> {
         loop {
             for id in self.nodes.ids() {

@@ -1,7 +1,7 @@
 //! Measures how fast the store writes and reads, with few keys and with many.
 //!
-//! `cargo bench -p ch14-key-value-store` prints the results as CSV. Other numbers of keys can be
-//! given as arguments, such as `-- 10000000`. The store's file is in the working directory, because
+//! `cargo bench -p ch14-key-value-store` prints the results as CSV. To use other key counts, pass
+//! them as arguments, such as `-- 10000000`. The store's file is in the working directory, because
 //! the system's temporary directory may be in memory.
 
 use std::io;
@@ -13,14 +13,13 @@ use bytes::Bytes;
 use ch14_key_value_store::Store;
 use ch14_key_value_store::api::{Command, Keys, Put, Range};
 
-/// The default numbers of keys.
+/// The default key counts.
 const KEYS: [u64; 2] = [10_000, 1_000_000];
 
-/// The size of values, in bytes.
+/// The value size, in bytes.
 const VALUE: usize = 256;
 
-/// The size of values if there are more than a million keys, in bytes. Larger values might not fit
-/// on the disk.
+/// The value size for more than a million keys, in bytes. Larger values might not fit on the disk.
 const SMALL_VALUE: usize = 16;
 
 /// The number of puts in a measurement.
@@ -32,7 +31,7 @@ const READS: u64 = 20_000;
 /// The number of puts between two saves, as in `raft-node`.
 const SAVE_EVERY: u64 = 20_000;
 
-/// A store with the state of the measurement.
+/// The store under test, and the benchmark's state.
 struct Measured {
     store: Store,
     keys: u64,
@@ -43,7 +42,7 @@ struct Measured {
 }
 
 impl Measured {
-    /// A random key, by the generator `xorshift64`.
+    /// Returns a random key, using `xorshift64`.
     fn key(&mut self) -> Bytes {
         self.random ^= self.random << 13;
         self.random ^= self.random >> 7;
@@ -61,7 +60,7 @@ impl Measured {
         self.puts += 1;
     }
 
-    /// Ends a batch. Saves the store if [`SAVE_EVERY`] puts have followed the last save.
+    /// Ends a batch, and saves the store once [`SAVE_EVERY`] puts have accumulated.
     fn commit(&mut self) -> io::Result<()> {
         self.store.commit()?;
         if self.puts >= SAVE_EVERY {
@@ -86,7 +85,7 @@ impl Measured {
         Ok(per_second(PUTS, began))
     }
 
-    /// Returns the number of reads per second. Each reads up to `limit` keys.
+    /// Returns the number of reads per second, with up to `limit` keys per read.
     fn reads(&mut self, limit: i64) -> io::Result<f64> {
         let reader = self.store.reader();
         let began = Instant::now();

@@ -8,7 +8,7 @@ use raft_node::testing::SteppedCluster;
 
 type Result<T> = std::result::Result<T, Box<dyn std::error::Error>>;
 
-/// The number of commands. The simulated nodes save after every 15 entries.
+/// The number of commands. The simulated nodes save every 15 entries.
 const COMMANDS: u32 = 50;
 
 fn main() -> ExitCode {

@@ -1,5 +1,5 @@
-//! Writes the trace of two clients that increment the same counter. The diagram of chapter 14 is
-//! drawn from this trace. The nodes run the code of real nodes, one step at a time.
+//! Writes the trace of two clients that increment the same counter. The diagram in chapter 14 is
+//! drawn from this trace. The nodes run the real node code, one step at a time.
 
 use std::io::{Write, stdout};
 use std::process::ExitCode;
@@ -75,7 +75,7 @@ fn increment(seen: &KeyValue) -> Result<Command> {
 }
 // ANCHOR_END: increment
 
-/// Describes a command of [`increment`].
+/// Describes a command built by [`increment`].
 fn words(command: &[u8]) -> String {
     if let Some(Command::Txn(txn)) = Nodes::command_in(command)
         && let [compare] = &txn.compare[..]
@@ -92,7 +92,7 @@ fn words(command: &[u8]) -> String {
 struct Story<W> {
     nodes: Nodes,
     trace: Writer<W>,
-    /// The number of the last step before the trace.
+    /// The last step before the trace begins.
     begin: u64,
 }
 
@@ -148,14 +148,14 @@ impl<W: Write> Story<W> {
         Ok(self.trace.stands(&status, log)?)
     }
 
-    /// A client reads the counter.
+    /// Reads the counter from a node, as a client would.
     fn read(&mut self, id: NodeId) -> Result<KeyValue> {
         let found = self.nodes.machine(id)?.reader().view()?.range(&read())??;
         let seen = found.kvs.into_iter().next().ok_or("there is no counter")?;
         Ok(seen)
     }
 
-    /// A client asks a node to increment the counter.
+    /// Asks a node to increment the counter, as a client would.
     fn request(&mut self, id: NodeId, seen: &KeyValue) -> Result<u64> {
         let command = increment(seen)?;
         let request = self.nodes.propose(id, &command)?;
@@ -168,7 +168,7 @@ impl<W: Write> Story<W> {
         Ok(request)
     }
 
-    /// Lets a node apply entries. If no node has any to apply, delivers a message.
+    /// Applies entries on one node, or delivers a message if no node has any to apply.
     fn work(&mut self) -> Result<()> {
         let mut ids = self.nodes.ids().into_iter();
         if let Some(id) = ids.find(|id| self.nodes.has_to_apply(*id)) {
@@ -181,8 +181,8 @@ impl<W: Write> Story<W> {
         self.write_status(to)
     }
 
-    /// Writes the answer for a client to the trace. If the client has to retry, returns the counter
-    /// from this answer.
+    /// Writes a client's answer to the trace. If the client has to retry, returns the counter from
+    /// that answer.
     fn tell_answer(&mut self, id: NodeId, answer: &Outcome) -> Result<Option<KeyValue>> {
         let Ok(Answer::Txn(holds, answers)) = &answer.result else {
             return Err("the command is refused".into());

@@ -1,8 +1,8 @@
 //! Measures how much watches slow down writes.
 //!
-//! `cargo bench -p ch15-etcd-clients` starts a member in this process, with its files below the
-//! working directory, and writes one key after the other. The measurements take turns, so that
-//! other load on the machine affects all of them alike.
+//! `cargo bench -p ch15-etcd-clients` starts a member in this process, with its files under the
+//! working directory, and writes one key repeatedly. The measurements are interleaved, so that
+//! background load affects them all equally.
 
 use std::error::Error;
 use std::fs;
@@ -19,7 +19,7 @@ use raft_node::Node;
 /// The number of times that each measurement is repeated.
 const ROUNDS: usize = 9;
 
-/// The number of writes in a measurement, one at a time.
+/// The number of sequential writes in a measurement.
 const WRITES: usize = 300;
 
 /// How long watches may take to see all events.
@@ -29,7 +29,7 @@ const TIMEOUT: Duration = Duration::from_secs(60);
 struct Load {
     name: &'static str,
     clients: usize,
-    /// The watches of each client.
+    /// The number of watches per client.
     watches: i64,
     is_same_key: bool,
 }
@@ -111,7 +111,7 @@ async fn measure(
     let rest = written.elapsed();
     for client in clients {
         client.abort();
-        // It was aborted.
+        // Ignore the error that the abort causes.
         let _ = client.await;
     }
     Ok((times, rest))
@@ -157,7 +157,7 @@ async fn run(directory: &Path) -> Result<(), Box<dyn Error>> {
 
 #[tokio::main]
 async fn main() -> Result<(), Box<dyn Error>> {
-    // Not in the system's temporary directory, which may be in memory.
+    // Avoid the system's temporary directory, which may be in memory.
     let directory = format!("bench-{}", std::process::id());
     let directory = Path::new(&directory);
     let measured = run(directory).await;

@@ -1,7 +1,7 @@
-//! Runs the commands of the chapter's page: `cargo book check` compares the output with the page.
+//! Runs the commands shown in the chapter, so that `cargo book check` can verify their output.
 //!
-//! It starts three members, and then runs each argument as a reader would run it in a terminal. It
-//! understands only a few forms of `curl` and `sleep`, which reach nothing but these members.
+//! It starts three members, and then runs each argument as if a reader had typed it. Only a few
+//! forms of `curl` and `sleep` are supported, and they can reach only these members.
 
 use std::collections::BTreeMap;
 use std::error::Error;
@@ -111,7 +111,8 @@ impl Session {
         Ok(())
     }
 
-    /// The page sleeps until a lease has ended. On a slow machine, that may take longer.
+    /// Stands in for the chapter's `sleep`: waits until all leases have expired, which may take
+    /// longer on a slow machine.
     fn wait_for_leases(&self) -> Result<()> {
         let deadline = Instant::now() + TIMEOUT;
         let member = self.members.values().next().ok_or("there is no member")?;
@@ -136,7 +137,7 @@ fn ask(address: SocketAddr, path: &str, body: Option<&str>) -> Result<BufReader<
     let method = if body.is_some() { "POST" } else { "GET" };
     let body = body.unwrap_or_default();
     let length = body.len();
-    // With this version of HTTP, the body of the answer ends with the connection.
+    // With HTTP/1.0, the server closes the connection at the end of the body.
     write!(
         connection,
         "{method} /{path} HTTP/1.0\r\nHost: {address}\r\nContent-Length: {length}\r\n\r\n{body}"
@@ -152,7 +153,7 @@ fn ask(address: SocketAddr, path: &str, body: Option<&str>) -> Result<BufReader<
     Ok(answer)
 }
 
-/// Splits a command as a shell does. Single quotes are enough for the page.
+/// Splits a command into words like a shell. The chapter needs only single quotes.
 fn words(command: &str) -> Vec<String> {
     let parts = command.split('\'').enumerate();
     let words = parts.flat_map(|(number, part)| {

@@ -1,4 +1,4 @@
-//! Writes the trace of a watch that continues on another member. The diagram of chapter 15 is drawn
+//! Writes the trace of a watch that resumes on another member. The diagram in chapter 15 is drawn
 //! from this trace. The nodes run the chapter's state machine, one step at a time.
 
 use std::io::{Write, stdout};
@@ -26,7 +26,7 @@ const HEADING: [(&str, &str); 4] = [
     ("unit", "steps"),
 ];
 
-/// How long a member may take to find an event that it has applied.
+/// How long a member may take to deliver an event that it has applied.
 const TIMEOUT: Duration = Duration::from_secs(30);
 
 #[tokio::main(flavor = "current_thread")]
@@ -67,7 +67,7 @@ fn words(command: &[u8]) -> String {
 struct Story<W> {
     nodes: Nodes,
     trace: Writer<W>,
-    /// The number of the last step before the trace.
+    /// The last step before the trace begins.
     begin: u64,
 }
 
@@ -120,7 +120,7 @@ impl<W: Write> Story<W> {
         Ok(self.trace.stands(&status, log)?)
     }
 
-    /// A client watches the key `color` on a member, from revision `from` on.
+    /// Watches the key `color` on a member, starting at revision `from`.
     fn watch(&mut self, id: NodeId, from: Revision) -> Result<Subscription> {
         let hub = Hub::start(self.nodes.machine(id)?.reader(), Limits::default());
         let mut watch = hub.subscribe();
@@ -133,7 +133,7 @@ impl<W: Write> Story<W> {
         Ok(watch)
     }
 
-    /// Writes the next event that the client gets. Returns its revision.
+    /// Writes the client's next event to the trace, and returns its revision.
     async fn receive_event(&mut self, id: NodeId, watch: &mut Subscription) -> Result<Revision> {
         let News::Events(_, events) = timeout(TIMEOUT, watch.next()).await?? else {
             return Err("the watch has ended".into());
@@ -149,13 +149,13 @@ impl<W: Write> Story<W> {
         Ok(revision)
     }
 
-    /// Another client changes `color` on member 1. Returns when all running members have applied
-    /// it.
+    /// Sets `color` through member 1, as another client would. Returns once all running members
+    /// have applied the change.
     fn put(&mut self, color: &'static str) -> Result<()> {
         self.nodes.propose(1, &put("color", color))?;
         self.note(1, &format!("is asked: put color = {color}"))?;
         self.settle()?;
-        // The others learn with the next heartbeat that the entry is committed.
+        // The next heartbeat tells the followers that the entry is committed.
         self.nodes.tick(1)?;
         self.settle()
     }

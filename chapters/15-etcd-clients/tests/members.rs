@@ -1,4 +1,4 @@
-//! Starts members as a library, and uses them through their services.
+//! Runs embedded members, and uses them through their services.
 
 use std::io::Write;
 use std::path::Path;
@@ -44,7 +44,7 @@ async fn start(directory: &Path, name: &str, join: &[&Server]) -> Server {
     Server::start(settings).await.expect("the member starts")
 }
 
-/// Stores a backup as `etcdctl snapshot save` does.
+/// Saves a backup, as `etcdctl snapshot save` does.
 async fn save(server: &Server, file: &Path) {
     let mut client = MaintenanceClient::new(server.services());
     let stream = client.snapshot(SnapshotRequest {}).await;

@@ -1,4 +1,4 @@
-//! Nodes that return at another address.
+//! Nodes that restart at a different address.
 
 use crate::support::process::{Node, run};
 use crate::support::{Site, free_address};
@@ -42,7 +42,7 @@ fn all_nodes_can_move_at_once_if_they_are_given_one_new_address() {
     }
     first.add(1);
     others[1].until_sum(15);
-    // Now the files contain all new addresses.
+    // All the new addresses are now on disk.
     drop((first, others));
     let mut nodes = [1, 2, 3].map(|id| site.again(id));
     nodes[0].joined();
@@ -62,7 +62,7 @@ fn a_node_that_finds_no_member_at_the_old_addresses_says_what_to_do() {
     }
 }
 
-/// The leader adds its address to the log with its own proposal, and there is no warning.
+/// The leader proposes its new address itself, which must not cause a warning.
 #[test]
 fn a_leader_that_has_announced_its_new_address_logs_no_warning() {
     let site = Site::new();
@@ -81,7 +81,7 @@ fn a_leader_that_has_announced_its_new_address_logs_no_warning() {
     assert!(!log.contains("trying again: applied"), "{log}");
 }
 
-/// Another program uses the port. So the node does not start, and does not store the address.
+/// The port is in use, so the node fails to start and does not store the address.
 #[test]
 fn an_unavailable_address_is_not_stored() {
     let site = Site::new();
@@ -98,7 +98,7 @@ fn an_unavailable_address_is_not_stored() {
     first.until_sum(7);
 }
 
-/// Checks where the node listens and where the others look for it, at its first start and later.
+/// Checks the listen address and the advertised address, at the first start and after restarts.
 #[test]
 fn a_node_that_listens_on_all_interfaces_needs_advertise_at_each_move() {
     let site = Site::new();
@@ -136,8 +136,8 @@ fn a_node_that_listens_on_all_interfaces_needs_advertise_at_each_move() {
     }
 }
 
-/// Node 2 has joined with a wrong address. So node 1 needs the vote of node 2, but cannot reach
-/// that node.
+/// Lets node 2 join with a wrong address, and returns node 1, which now needs node 2's vote but
+/// cannot reach it.
 fn joined_at_a_wrong_address(site: &Site) -> Node {
     let (mut first, member) = site.founder(&[]);
     let (join, wrong) = (format!("1={member}"), free_address());
@@ -159,7 +159,7 @@ fn a_node_that_joined_with_a_wrong_address_is_found_after_a_restart_with_another
     first.until_sum(6);
 }
 
-/// The node has no log that contains the address of node 1.
+/// Node 2 has no log, so it cannot look up node 1's address there.
 #[test]
 fn a_node_that_joined_and_has_no_log_contacts_the_given_members() {
     let site = Site::new();

@@ -1,8 +1,7 @@
 //! Files from earlier versions of this program can still be read completely.
 //!
-//! The files in `tests/data/version-1` have the first version of the format. They are from three
-//! nodes that made a snapshot every 16 entries. Entries 22 and 26 contain the departure and the
-//! return of node 3.
+//! The files in `tests/data/version-1` use version 1 of the format. They come from three nodes that
+//! took a snapshot every 16 entries. Node 3 leaves in entry 22 and rejoins in entry 26.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -68,7 +67,7 @@ fn a_file_of_the_first_version_is_read_completely() {
     }
 }
 
-/// The nodes get new addresses, because other programs may use the old ports now.
+/// The nodes get new addresses, because their old ports may be in use by now.
 #[test]
 fn nodes_of_the_first_version_continue_in_this_one() {
     let site = Site::new();

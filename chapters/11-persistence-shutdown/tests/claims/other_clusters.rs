@@ -3,7 +3,7 @@
 use crate::support::process::Node;
 use crate::support::{Site, free_address};
 
-/// Creates a cluster with node 2 by mistake, and stops the node.
+/// Bootstraps node 2 as a separate cluster, as a user might by mistake, and stops it.
 fn founded_by_mistake(site: &Site) {
     let mut node = site.start(2, &["--id", "2", "--bootstrap"]);
     node.joined();
@@ -43,7 +43,7 @@ fn the_only_member_of_a_cluster_continues_if_nobody_answers_at_the_join_address(
     node.until_logged("is the only member of its cluster, and continues alone");
 }
 
-/// A node of another cluster now uses the address that node 3 is given.
+/// Node 3's `--join` address now belongs to a node of another cluster.
 #[test]
 fn a_node_of_another_cluster_does_not_delay_a_returning_member() {
     let site = Site::new();

@@ -1,4 +1,4 @@
-//! Nodes end in different ways, and return.
+//! Nodes that stop, quit or are killed, and then restart.
 
 use std::thread;
 
@@ -168,7 +168,8 @@ fn a_node_that_was_killed_before_it_joined_repeats_its_request_unchanged() {
     first.until_sum(6);
 }
 
-/// The removal needs both nodes, and the leader must not end before the other one knows about it.
+/// Committing the removal takes both nodes, and the leader must not exit until the follower knows
+/// about it.
 #[test]
 fn the_leader_of_two_nodes_can_quit_and_the_other_continues_alone() {
     let quit = || {
@@ -188,8 +189,8 @@ fn the_leader_of_two_nodes_can_quit_and_the_other_continues_alone() {
     });
 }
 
-/// An election timeout is ten to twenty ticks, which is ten seconds or more here. So the new leader
-/// did not start an election on its own.
+/// The election timeout is ten to twenty ticks, at least ten seconds here. A new leader can
+/// therefore only come from a transfer, not from a timeout.
 #[test]
 fn a_leader_that_quits_transfers_its_leadership_first() {
     let site = Site::with_tick(1000);

@@ -41,7 +41,7 @@ impl WriteTime {
     }
 }
 
-/// A node's own disk, with a delay for each write.
+/// A `FileDisk` that delays every write that must be synced.
 struct SlowDisk {
     disk: FileDisk,
     write_time: Arc<WriteTime>,
@@ -76,7 +76,7 @@ impl Disk for SlowDisk {
     }
 }
 
-/// Starts three nodes that have joined, and returns the write time of each disk.
+/// Starts a three-node cluster, and returns it with the write time of each disk.
 async fn three(root: &TempDir, tick: Duration) -> (Cluster, [Arc<WriteTime>; 3]) {
     let write_times =
         [(); 3].map(|()| Arc::new(WriteTime(Mutex::new(Some(Duration::ZERO)), Condvar::new())));
@@ -116,8 +116,8 @@ fn about(id: NodeId) -> About {
     }
 }
 
-/// The leader sends no heartbeats while it waits for its disk. When the write finally ends, there
-/// is another leader.
+/// The leader sends no heartbeats while it waits for its disk. By the time the write completes, it
+/// has been replaced.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_leader_whose_disk_hangs_is_replaced_and_does_no_harm_when_it_recovers() {
     let root = tempfile::tempdir().expect("a temporary directory");
@@ -141,7 +141,7 @@ async fn a_leader_whose_disk_hangs_is_replaced_and_does_no_harm_when_it_recovers
     assert!(!matches!(lost, Outcome::Applied { .. }), "{lost}");
 }
 
-/// With the tick of the other tests, these writes would take longer than the election timeout.
+/// At the tick that the other tests use, these writes would outlast the election timeout.
 #[tokio::test(flavor = "multi_thread")]
 async fn with_the_suggested_tick_nodes_with_slow_disks_elect_a_leader() {
     let root = tempfile::tempdir().expect("a temporary directory");
@@ -158,11 +158,11 @@ async fn with_the_suggested_tick_nodes_with_slow_disks_elect_a_leader() {
     cluster.all_reach(14 + 5).await;
 }
 
-/// A pipe that nobody reads takes the place of the temporary file.
+/// Makes the write hang by putting a named pipe with no reader in place of the temporary file.
 #[cfg(unix)]
 #[test]
 fn a_node_whose_disk_hangs_reports_it() {
-    // After a hundred ticks, a write counts as hanging.
+    // A write counts as stalled after a hundred ticks.
     let site = Site::with_tick(1);
     let (mut node, _) = site.founder(&[]);
     let pipe = site.directory(1).join("node.raft.tmp");

@@ -146,9 +146,9 @@ fn a_snapshot_from_the_leader_is_in_the_file_when_the_write_returns() {
     assert_eq!(recover(site.path()).mirror().snapshot(), Ok(snapshot));
 }
 
-/// Other tasks can also cause a write of the file, when the node's identity or addresses change.
-/// After a crash, the file must contain either all of the loop's write or none of it: an entry
-/// without its term would be inconsistent.
+/// Other tasks also write the file, when the node's identity or addresses change. After a crash,
+/// the file must contain all of the loop's write or none of it: an entry without its term would be
+/// inconsistent.
 #[test]
 fn a_concurrent_change_does_not_store_an_incomplete_write_of_the_loop() {
     let site = tempfile::tempdir().expect("a temporary directory");
@@ -164,7 +164,7 @@ fn a_concurrent_change_does_not_store_an_incomplete_write_of_the_loop() {
             let disk = disk.clone();
             move || follow_a_leader(disk)
         }));
-        // Without the lock, the loop would write almost immediately. So watch it for a while.
+        // Without the lock, the loop would write almost immediately, so a short wait is enough.
         let began = Instant::now();
         while began.elapsed() < Duration::from_millis(100) {
             assert!(is_untouched(), "the loop writes while the file is written");
@@ -177,7 +177,7 @@ fn a_concurrent_change_does_not_store_an_incomplete_write_of_the_loop() {
     assert!(!is_untouched());
 }
 
-/// Stores the first entry of a leader.
+/// Receives a leader's first entry and stores it.
 fn follow_a_leader(mut disk: FileDisk) {
     let mut node = RawNode::new(&Config::new(3), disk.storage()).expect("an empty storage");
     let entry = Entry {

@@ -14,7 +14,7 @@ use super::process::DEADLINE;
 /// proposals are equal.
 pub(crate) const FIRST_NUMBER: u64 = 1000;
 
-/// The answers to all clients.
+/// The answers that the clients have received.
 #[derive(Default)]
 pub(crate) struct Tally {
     /// The applied numbers with their indexes.
@@ -27,7 +27,7 @@ pub(crate) struct Tally {
     waiting_for_answers: usize,
     /// The clients pause when the number of applied and pending proposals reaches this limit.
     limit: usize,
-    /// The nodes whose clients should end.
+    /// The nodes whose clients should stop.
     dismissed: BTreeSet<u64>,
 }
 
@@ -55,7 +55,7 @@ impl Tally {
     }
 }
 
-/// What all clients share.
+/// State shared by all clients.
 #[derive(Default)]
 pub(crate) struct Clients {
     tally: Mutex<Tally>,
@@ -77,17 +77,17 @@ impl Clients {
         self.change(|tally| tally.limit = limit);
     }
 
-    /// Ends the client of this node after its next answer.
+    /// Stops this node's client after its next answer.
     pub(crate) fn dismiss(&self, node: u64) {
         self.change(|tally| _ = tally.dismissed.insert(node));
     }
 
-    /// Allows a client for this node.
+    /// Undoes [`Clients::dismiss`], so that a client can run on this node again.
     pub(crate) fn employ(&self, node: u64) {
         self.change(|tally| _ = tally.dismissed.remove(&node));
     }
 
-    /// Waits until `count` proposals are applied. Returns `false` if this takes too long.
+    /// Waits until `count` proposals are applied. Returns `false` on timeout.
     pub(crate) fn wait_for_applied(&self, count: usize) -> bool {
         let too_few = |tally: &mut Tally| tally.applied.len() < count;
         let waited = self
@@ -96,8 +96,8 @@ impl Clients {
         !waited.expect("no panic").1.timed_out()
     }
 
-    /// Waits for permission, and returns the next number to propose. Returns `None` if the client
-    /// should end.
+    /// Waits until the limit allows another proposal, and returns the number to propose. Returns
+    /// `None` if the client should stop.
     fn next_number(&self, node: u64) -> Option<u64> {
         let must_wait = |tally: &mut Tally| {
             let enough = tally.applied.len() + tally.waiting_for_answers >= tally.limit;
@@ -113,8 +113,8 @@ impl Clients {
         Some(FIRST_NUMBER + tally.proposed)
     }
 
-    /// Proposes one number after the other, until the node is killed or the client is dismissed.
-    /// Returns the connection to the node's prompt.
+    /// Proposes numbers one at a time, until the node is killed or the client is dismissed. Returns
+    /// the node's input and output.
     pub(crate) fn work(
         &self,
         node: u64,

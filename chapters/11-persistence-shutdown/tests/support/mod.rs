@@ -23,7 +23,7 @@ use tempfile::TempDir;
 /// A shorter tick than the default.
 const TICK_MS: u32 = 20;
 
-/// This chapter's program with these arguments.
+/// Returns a command that runs this chapter's program.
 pub(crate) fn program(directory: Option<&Path>, arguments: &[&str]) -> Command {
     let mut command = Command::new(env!("CARGO_BIN_EXE_ch11-persistence-shutdown"));
     if let Some(directory) = directory {
@@ -44,7 +44,7 @@ impl Site {
         Site::with_tick(TICK_MS)
     }
 
-    /// Creates the directory for nodes with this tick.
+    /// Creates a site whose nodes tick every `tick_ms` milliseconds.
     pub(crate) fn with_tick(tick_ms: u32) -> Self {
         Site {
             root: tempfile::tempdir().expect("a temporary directory"),
@@ -73,12 +73,12 @@ impl Site {
         Node::start(self.command(id, arguments))
     }
 
-    /// Starts a node again, without new options.
+    /// Restarts a node with its stored options.
     pub(crate) fn again(&self, id: u64) -> Node {
         self.start(id, &[])
     }
 
-    /// Starts node 1, which creates a cluster, and returns it with its address.
+    /// Bootstraps a cluster with node 1, and returns the node and its address.
     pub(crate) fn founder(&self, more: &[&str]) -> (Node, String) {
         for _ in 0..100 {
             let listen = free_address();
@@ -121,8 +121,7 @@ impl Site {
     }
 }
 
-/// Returns whether the node listens. If not, another program uses the address, and the node has
-/// ended.
+/// Returns whether the node is listening. If not, its address was in use and it has exited.
 fn is_listening(node: &mut Node) -> bool {
     while let Some(line) = node.next_line() {
         if line.starts_with("listening on ") {
@@ -136,13 +135,12 @@ fn is_listening(node: &mut Node) -> bool {
     false
 }
 
-/// Returns an address on which no program listens. Each call returns a different address, and the
-/// system never assigns these ports automatically. So a node that restarts can use its address
-/// again.
+/// Returns an unused address, a different one on each call. The ports are below the ephemeral
+/// range, so a restarted node can bind its address again.
 pub(crate) fn free_address() -> String {
     static OURS: LazyLock<(TcpListener, Mutex<Range<u16>>)> = LazyLock::new(|| {
-        // Several test programs may run at the same time. The one that listens on the first port of
-        // a block also owns the other ports of this block.
+        // Several test binaries may run at once. Each reserves a block of ports by listening on the
+        // block's first port.
         let mut blocks = (10_000..32_000).step_by(500);
         let ours = blocks.find_map(|first| {
             let guard = listen(first)?;

@@ -46,8 +46,8 @@ fn assert_has(text: &str, parts: &[&str]) {
     }
 }
 
-/// Starts a node as the only member, adds 1 to 40, and kills the node. Returns the names of its log
-/// files, of which there are several.
+/// Starts a single-node cluster, adds the numbers 1 to 40, and kills the node. Returns the names of
+/// its log files; there is more than one.
 fn alone(site: &Site) -> Vec<String> {
     let mut node = site.start(1, &["--bootstrap"]);
     for number in 1..=40 {
@@ -84,8 +84,8 @@ fn a_healthy_node_is_listed() {
     );
 }
 
-/// Adds a write of a hundred entries to a log, and overwrites the end of this write with zeros, as
-/// if the power had failed before the write was complete.
+/// Simulates a torn write: appends a hundred entries to the log in one write, and zeroes the end of
+/// it, as if the power had failed partway through.
 fn tear(directory: &Path) {
     let settings = WalSettings {
         segment_bytes: 16 << 10,

@@ -1,4 +1,4 @@
-//! Errors in the command line.
+//! Command-line errors.
 
 use crate::process::run;
 use crate::site::{Site, program};

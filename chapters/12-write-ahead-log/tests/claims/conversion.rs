@@ -1,4 +1,4 @@
-//! Clusters of chapter 11 that continue with this program.
+//! Upgrading a chapter 11 cluster to this chapter's program.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -27,7 +27,7 @@ use serde_json::{Value, json};
 use crate::process::Node;
 use crate::site::{Site, add, files};
 
-/// A node of chapter 11 in this process.
+/// A chapter 11 node that runs in this process.
 struct OldNode {
     server: Server,
     disk: FileDisk,
@@ -55,7 +55,7 @@ impl OldNode {
         let server = Server::start::<_, Sum>(settings, disk.clone()).await;
         let server = server.expect("a free port");
         assert!(server.handle().joined().await, "it has stopped");
-        // Chapter 11's program also stores the address once the node listens.
+        // Store the address once the node is listening, as chapter 11's program does.
         let (listen, note) = (server.bound().clone(), disk.clone());
         note.note(|about| about.listen = listen)
             .expect("the disk works");
@@ -75,8 +75,8 @@ impl OldNode {
     }
 }
 
-/// A cluster of four nodes, of which node 4 leaves. Node 3 misses the last commands, and one node
-/// has an entry that is not committed. Returns the sum, and the number in that entry.
+/// Runs a four-node cluster in which node 4 leaves, node 3 misses the last commands, and one node
+/// has an uncommitted entry. Returns the sum, and the number in that entry.
 fn old_cluster(site: &Site) -> (u128, u64) {
     let runtime = tokio::runtime::Runtime::new().expect("a runtime");
     let sums = runtime.block_on(async {
@@ -109,7 +109,7 @@ fn old_cluster(site: &Site) -> (u128, u64) {
         first.server.stop().await;
         (sum, 1000)
     });
-    // Ends all tasks, which releases the locks.
+    // Stop all tasks to release the locks.
     drop(runtime);
     sums
 }
@@ -175,7 +175,7 @@ fn a_cluster_of_chapter_11_continues_with_all_its_commands_and_members() {
     assert_eq!(add(&mut first, 1), now + 2);
 }
 
-/// The file of a node in the first version of the format. See chapter 11, `old_files.rs`.
+/// Returns a node's file in version 1 of the format. See `old_files.rs` in chapter 11.
 fn stored(id: u64) -> Vec<u8> {
     let data = "../11-persistence-shutdown/tests/data/version-1";
     let data: PathBuf = Path::new(env!("CARGO_MANIFEST_DIR")).join(data);
@@ -194,7 +194,7 @@ fn nodes_of_the_first_version_continue() {
         fs::create_dir_all(site.directory(id)).expect("it can be created");
         fs::write(site.directory(id).join(OLD), bytes).expect("it can be written");
     }
-    // Other programs may now use the old ports of the nodes.
+    // The nodes' old ports may be in use by now.
     let mut first = site.start(1, &["--listen", "127.0.0.1:0"]);
     let member = format!("1={}", first.address());
     let others = [2, 3].map(|id| site.start(id, &["--listen", "127.0.0.1:0", "--join", &member]));

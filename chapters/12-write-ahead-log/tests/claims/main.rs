@@ -1,7 +1,7 @@
 //! The tests of this crate, with one module per subject. They share one binary, because linking one
 //! per module would take longer than running the tests.
 
-// Controls the programs of chapter 10 and later through their prompts.
+// Drives the programs from chapter 10 onwards through their prompts.
 #[path = "../../../10-separate-processes/tests/support/process.rs"]
 #[allow(dead_code)]
 mod process;

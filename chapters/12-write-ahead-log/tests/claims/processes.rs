@@ -1,4 +1,4 @@
-//! Nodes that end in different ways and start again.
+//! Nodes that stop, quit or are killed, and then restart.
 
 use std::time::Instant;
 
@@ -109,7 +109,7 @@ fn only_a_lost_member_is_removed_unless_the_user_insists() {
     let answer = first.ask("remove 3");
     assert!(answer.contains("node 3 is alive"), "{answer}");
     third.kill();
-    // It can take a moment until node 1 notices that its connection to node 3 is closed.
+    // Node 1 may take a moment to notice that its connection to node 3 has closed.
     let deadline = Instant::now() + DEADLINE;
     let mut removed = first.ask("remove 3");
     while removed.contains("is alive") && Instant::now() < deadline {

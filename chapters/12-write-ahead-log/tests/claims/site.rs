@@ -7,7 +7,7 @@ use tempfile::TempDir;
 
 use crate::process::Node;
 
-/// This chapter's program.
+/// Returns a command that runs this chapter's program.
 pub(crate) fn program(arguments: &[&str]) -> Command {
     let mut command = Command::new(env!("CARGO_BIN_EXE_ch12-write-ahead-log"));
     command.args(arguments).env_remove("RUST_LOG");
@@ -26,7 +26,7 @@ impl Site {
         self.0.path().join(format!("node-{id}"))
     }
 
-    /// The program with a node's directory, a fast clock and small log files.
+    /// Returns a command that runs a node in its directory, with a short tick and small log files.
     pub(crate) fn command(&self, id: u64, arguments: &[&str]) -> Command {
         let mut command = program(&["--tick-ms", "20", "--segment-bytes", "4096"]);
         command.arg("--data-dir").arg(self.directory(id));
@@ -38,7 +38,7 @@ impl Site {
         Node::start(self.command(id, arguments))
     }
 
-    /// Three nodes that have joined.
+    /// Starts three nodes, and waits until they have joined.
     pub(crate) fn three(&self) -> [Node; 3] {
         let mut first = self.start(1, &["--bootstrap"]);
         let member = format!("1={}", first.address());

@@ -1,4 +1,4 @@
-//! Starting nodes, and what the program says if that is not possible.
+//! Starting nodes, and the errors reported when a node cannot start.
 
 use std::path::Path;
 

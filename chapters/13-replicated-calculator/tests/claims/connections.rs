@@ -1,4 +1,4 @@
-//! No client can keep a connection forever.
+//! No client can hold a connection open forever.
 
 use std::time::Duration;
 
@@ -16,7 +16,7 @@ use crate::nodes::{DEADLINE, ask};
 const SHORT: Duration = Duration::from_millis(100);
 const LONG: Duration = Duration::from_secs(600);
 
-/// Starts a server with these limits. Returns its address, a sender that ends the server when it is
+/// Starts a server with these limits. Returns its address, a sender that stops the server when
 /// dropped, and the server's task.
 async fn start(limits: Limits) -> (String, oneshot::Sender<()>, tokio::task::JoinHandle<()>) {
     let listener = TcpListener::bind("127.0.0.1:0").await.expect("a free port");

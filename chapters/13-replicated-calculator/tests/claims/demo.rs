@@ -12,7 +12,7 @@ use crate::nodes::{Method, ask, until};
 struct Demo {
     child: Child,
     lines: Lines<BufReader<ChildStdout>>,
-    /// The address and the process of each node.
+    /// The address and process id of each node.
     nodes: Vec<(String, String)>,
     place: TempDir,
 }
@@ -41,8 +41,8 @@ impl Demo {
         demo
     }
 
-    /// Waits until the demonstration and its nodes have ended. They share standard error, which
-    /// closes when the last of them ends.
+    /// Waits until the demo and its nodes have exited. They share standard error, which closes when
+    /// the last of them exits.
     async fn wait_for_end_of_all(&mut self) {
         let errors = self.child.stderr.as_mut().expect("it is piped");
         let mut text = String::new();
@@ -50,7 +50,7 @@ impl Demo {
         assert!(ended.is_ok(), "not all have ended; errors: {text:?}");
     }
 
-    /// The next line that is not empty.
+    /// Returns the next non-empty line.
     async fn line(&mut self) -> String {
         loop {
             let line = timeout(DEADLINE, self.lines.next_line()).await;

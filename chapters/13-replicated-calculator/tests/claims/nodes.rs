@@ -1,4 +1,4 @@
-//! Nodes as processes, and a client.
+//! Test helpers: node processes and an HTTP client.
 
 use std::path::Path;
 use std::process::Stdio;
@@ -17,7 +17,7 @@ use tokio::time::{Instant, sleep, timeout};
 
 pub(crate) const DEADLINE: Duration = Duration::from_secs(60);
 
-/// The program of this chapter, with these arguments.
+/// Returns a command that runs this chapter's program.
 pub(crate) fn program(arguments: &[&str]) -> Command {
     let mut command = Command::new(env!("CARGO_BIN_EXE_ch13-replicated-calculator"));
     command
@@ -38,7 +38,7 @@ pub(crate) async fn end_of(arguments: &[&str]) -> (Option<i32>, String) {
     (output.status.code(), errors)
 }
 
-/// A running node. It is killed when it is dropped.
+/// A running node, which is killed on drop.
 pub(crate) struct Process {
     pub(crate) http: String,
     pub(crate) child: Child,
@@ -113,7 +113,7 @@ impl Cluster {
         self.root.path().join(place.to_string())
     }
 
-    /// Starts a node again, at the same address.
+    /// Restarts a node at the same address.
     pub(crate) async fn restart(&mut self, place: usize) {
         let http = self.nodes[place].http.clone();
         self.nodes[place] = Process::start(&self.directory(place), &["--http", &http]).await;
@@ -128,7 +128,7 @@ pub(crate) struct Answer {
     pub(crate) body: String,
 }
 
-/// Sends a request over a connection of its own.
+/// Sends a request on a new connection.
 pub(crate) async fn ask(
     http: &str,
     method: Method,
@@ -152,7 +152,7 @@ pub(crate) async fn ask(
     })
 }
 
-/// Repeats a check until it succeeds.
+/// Polls `check` until it returns a value.
 pub(crate) async fn until<T>(what: &str, mut check: impl AsyncFnMut() -> Option<T>) -> T {
     let deadline = Instant::now() + DEADLINE;
     loop {

@@ -1,4 +1,4 @@
-//! Clients repeat their requests with the same `Idempotency-Key`, while the leader is killed.
+//! Clients retry their requests with the same `Idempotency-Key` while leaders are killed.
 
 use std::time::Duration;
 
@@ -26,7 +26,7 @@ async fn each_request_counts_once_although_leaders_are_killed() {
             leader?.trim().parse::<usize>().ok()
         });
         let leader = leader.await - 1;
-        // Let the clients begin, so that some requests are under way when the leader is killed.
+        // Release the clients, so that some requests are in flight when the leader is killed.
         begin.send(()).expect("the clients wait");
         cluster.nodes[leader].kill().await;
         cluster.restart(leader).await;
@@ -53,12 +53,11 @@ async fn retry(
     let mut values = Vec::new();
     for request in 0..REQUESTS {
         if request % (REQUESTS / 2) == 0 {
-            // Ignore errors: they mean that the client was too slow and missed a signal. It then
-            // continues.
+            // An error means that the client was too slow and missed a signal, so carry on.
             let _ = begin.recv().await;
         }
         let key = format!("{client}-{request}");
-        // The client gives up early at first, so that some requests are applied without an answer.
+        // Start with a short timeout, so that some requests are applied but never answered.
         let mut client_timeout = Duration::from_millis(1);
         for node in nodes.iter().cycle().skip(request) {
             let headers = [("Idempotency-Key", key.as_str())];
@@ -69,7 +68,7 @@ async fn retry(
                     break;
                 }
                 Ok(Ok(answer)) => assert!(answer.status.is_server_error(), "{answer:?}"),
-                // The node was killed, or the client did not wait long enough.
+                // The node was killed, or the request timed out.
                 _ => tokio::time::sleep(Duration::from_millis(5)).await,
             }
             client_timeout = (client_timeout * 2).min(Duration::from_secs(5));

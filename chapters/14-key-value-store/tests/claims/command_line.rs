@@ -12,7 +12,7 @@ fn run(arguments: &[&str], input: &str) -> Output {
         .spawn()
         .expect("it starts");
     let mut stdin = program.stdin.take().expect("it is a pipe");
-    // The program may end without reading its input.
+    // The program may exit without reading its input.
     let _ = stdin.write_all(input.as_bytes());
     drop(stdin);
     program.wait_with_output().expect("it ends")

@@ -45,7 +45,7 @@ fn a_store_continues_with_its_last_save() {
     assert_eq!(count(&store), 2);
     drop(store);
 
-    // Only the log of commands has the changes after the last save.
+    // Changes since the last save survive only in the Raft log.
     let store = Store::open(directory.path()).expect("it opens");
     assert_eq!(store.note().as_deref(), Some(&b"entry 1"[..]));
     assert_eq!((store.revision(), count(&store)), (2, 1));
@@ -199,8 +199,8 @@ fn compaction_frees_space() {
     };
     let before = used(&store);
     store.apply(Command::Compact(store.revision()));
-    // Compaction deletes only changes that are in the index, which never contains the newest layer.
-    // So write enough changes to begin another layer.
+    // Compaction deletes only indexed changes, and the newest layer is never indexed. Write enough
+    // changes to start a new layer.
     for _ in 0..1000 {
         put(&mut store, "key 1", "");
     }
@@ -238,7 +238,7 @@ fn a_crash_leaves_the_last_save() {
         store.save(&[number]).expect("it saves");
         put(&mut store, "unsaved", "1");
         store.commit().expect("it commits");
-        // Copy the file while it is open, as a crash would leave it.
+        // Copying the file while it is open captures what a crash would leave behind.
         fs::copy(&file, &copy).expect("it is copied");
         let left = Store::open_file(&copy).expect("it opens");
         assert_eq!(left.note(), Some(vec![number]));

@@ -20,9 +20,9 @@ enum Step {
     /// Makes the commands so far visible.
     Commit,
     Save,
-    /// Closes the store after a save, and opens it again.
+    /// Saves the store, closes it and reopens it.
     Reopen,
-    /// Closes the store without a save, and opens it again.
+    /// Closes the store without saving, and reopens it.
     Stop,
     /// Replaces the store with its own snapshot.
     Snapshot,
@@ -207,7 +207,7 @@ fn has_duplicate(operations: &[Operation]) -> bool {
         })
 }
 
-/// The change of each key between two states.
+/// Returns an event for each key that differs between two states.
 fn difference(before: &BTreeMap<Bytes, KeyValue>, after: &BTreeMap<Bytes, KeyValue>) -> Vec<Event> {
     let keys: BTreeSet<&Bytes> = before.keys().chain(after.keys()).collect();
     let changed = keys

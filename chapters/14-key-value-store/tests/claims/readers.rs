@@ -1,4 +1,4 @@
-//! Readers on other threads, while commands change the store.
+//! Readers that run on other threads while commands change the store.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -25,7 +25,7 @@ fn write(number: i64) -> Command {
     })
 }
 
-/// Checks that all keys have the number of the revision as their value.
+/// Checks that the value of every key equals the revision being read.
 fn check(reader: &Reader) {
     let view = reader.view().expect("it reads");
     let now = view.revision();
@@ -61,7 +61,7 @@ fn readers_see_whole_revisions_while_commands_change_the_store() {
             });
         }
         scope.spawn(|| {
-            // Follows the history without gaps.
+            // Follow the history, and check that it has no gaps.
             let mut next = 2;
             while next < COUNT + 2 {
                 let events = reader.events(next, 1000).expect("it reads");

@@ -46,14 +46,14 @@ fn then(success: Vec<Operation>) -> Command {
     })
 }
 
-/// Applies a command that must succeed, and returns the revision after it.
+/// Applies a command that must succeed, and returns the resulting revision.
 fn done(store: &mut Store, command: Command) -> i64 {
     let outcome = store.apply(command);
     assert!(outcome.result.is_ok(), "{outcome:?}");
     outcome.revision
 }
 
-/// Applies a command that must be refused without a change.
+/// Applies a command that must be refused and leave the revision unchanged.
 fn refused(store: &mut Store, command: Command) -> Error {
     let before = store.revision();
     let outcome = store.apply(command);
@@ -113,7 +113,7 @@ fn a_range_counts_all_keys_and_returns_some() {
     request.limit = 2;
     let found = read(&mut store, &request);
     assert_eq!((found.kvs.len(), found.more, found.count), (2, true, 3));
-    // The filters come before the limit, and do not affect the count.
+    // Filters apply before the limit, and do not affect the count.
     request.min_mod_revision = 3;
     let found = read(&mut store, &request);
     assert_eq!((found.kvs.len(), found.more, found.count), (2, false, 3));
@@ -174,7 +174,7 @@ fn a_put_keeps_what_it_is_asked_to_keep() {
         panic!("{outcome:?}");
     };
     assert_eq!((&previous.value[..], previous.lease), (&b"2"[..], 7));
-    // This put has no lease, so it has detached the key.
+    // That put had no lease, so it detached the key from its lease.
     let kv = get(&mut store, "a").expect("it exists");
     assert_eq!((&kv.value[..], kv.lease, kv.version), (&b"2"[..], 0, 3));
 

@@ -1,4 +1,4 @@
-//! The limits of what one request can keep in memory.
+//! Limits on the memory that one request can use.
 
 use bytes::Bytes;
 use ch14_key_value_store::Store;

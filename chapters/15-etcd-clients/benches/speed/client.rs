@@ -1,9 +1,8 @@
 //! A minimal gRPC client that generates load: one connection, and one call at a time.
 //!
-//! The clients share the processors with the members. A general client such as `tonic`'s needs
-//! about as much processor time for a call as this chapter's leader does, so the benchmark would
-//! largely measure the client. This one implements only the parts of HTTP/2 (RFC 9113) that small
-//! unary calls need.
+//! The clients share the CPUs with the members. A general-purpose client such as `tonic`'s uses
+//! about as much CPU time per call as this chapter's leader, so the benchmark would largely measure
+//! the client. This one implements only the parts of HTTP/2 (RFC 9113) that small unary calls need.
 
 use bytes::{Buf, BufMut, BytesMut};
 use prost::Message;
@@ -14,7 +13,7 @@ use super::Result;
 
 const PREFACE: &[u8] = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
 
-/// The size of a frame's header, and of the prefix of a gRPC message, in bytes.
+/// The sizes of a frame header and of a gRPC message prefix, in bytes.
 const FRAME_HEADER: usize = 9;
 const MESSAGE_PREFIX: usize = 5;
 
@@ -32,10 +31,10 @@ const END_STREAM: u8 = 1;
 const ACK: u8 = 1;
 const END_HEADERS: u8 = 4;
 
-/// The number of bytes by which the client extends the connection's flow-control window at a time.
+/// The increment for the connection's flow-control window, in bytes.
 const WINDOW: u32 = 1 << 30;
 
-/// A connection for calls of one method.
+/// A connection that calls a single method.
 pub(crate) struct Client {
     socket: TcpStream,
     /// The encoded headers of the next call.
@@ -56,7 +55,7 @@ impl Client {
         let mut preface = PREFACE.to_vec();
         add_frame(&mut preface, SETTINGS, 0, 0, &[]);
         socket.write_all(&preface).await?;
-        // Wait until the server has set up the connection, so that this is not part of a call.
+        // Wait for the server here, to keep connection setup out of the first call's latency.
         let mut input = BytesMut::with_capacity(16 << 10);
         socket.read_buf(&mut input).await?;
         Ok(Client {
@@ -114,7 +113,7 @@ impl Client {
             let is_ours = self.input.get_u32() == stream;
             self.fill(length).await?;
             let payload = &self.input[..length];
-            // Acknowledgements travel with the next request, which follows immediately.
+            // Acknowledgements are sent with the next request, which follows immediately.
             match kind {
                 DATA => {
                     self.window = self.window.saturating_sub(length);
@@ -156,7 +155,8 @@ fn add_frame(output: &mut Vec<u8>, kind: u8, flags: u8, stream: u32, payload: &[
 /// `http` from the static table, and the four headers that [`first_headers`] added.
 const LATER_HEADERS: [u8; 6] = [0x83, 0x86, 0x80 + 65, 0x80 + 64, 0x80 + 63, 0x80 + 62];
 
-/// The headers of the first call. As with Go's gRPC client, the server is asked to remember them.
+/// The headers of the first call. Like Go's gRPC client, this one adds them to the server's dynamic
+/// table.
 fn first_headers(address: &str, path: &str) -> Result<Vec<u8>> {
     const LITERAL_WITH_INDEXING: u8 = 0x40;
     let mut block = LATER_HEADERS[..2].to_vec();

@@ -1,4 +1,4 @@
-//! A cluster of three members that run the same program, and clients that load it.
+//! A cluster of three members that run the same program, and the clients that generate load.
 
 use std::ffi::OsStr;
 use std::fs;
@@ -23,7 +23,7 @@ use tonic::transport::Endpoint;
 use super::Result;
 use super::client::Client;
 
-/// How long a measurement takes.
+/// The duration of a measurement.
 pub(crate) const TIME: Duration = Duration::from_millis(1500);
 
 /// The number of keys in a new cluster. All exist before the first measurement.
@@ -39,7 +39,7 @@ const START_TIME: Duration = Duration::from_secs(30);
 #[derive(Clone, Copy)]
 pub(crate) enum Operation {
     Put,
-    /// Always writes the key with the number 0.
+    /// Always writes key 0.
     PutFirst,
     /// Reads a key, linearizably or not.
     Get {
@@ -61,7 +61,7 @@ impl Operation {
 #[derive(Clone, Copy)]
 pub(crate) enum End {
     Time(Duration),
-    /// After this many calls of all clients together.
+    /// After this many calls in total, across all clients.
     Calls(usize),
 }
 
@@ -73,13 +73,13 @@ pub(crate) struct Measured {
     pub(crate) typical: f64,
     /// The 99th percentile latency, in milliseconds.
     pub(crate) slow: f64,
-    /// The processor time of all members for each operation, in microseconds.
+    /// The CPU time per operation, summed over all members, in microseconds.
     pub(crate) work: f64,
-    /// The number of thread switches of all members for each operation.
+    /// The context switches per operation, summed over all members.
     pub(crate) switches: f64,
 }
 
-/// Three members, which are killed at the end.
+/// Three members, which are killed on drop.
 pub(crate) struct Cluster {
     members: Vec<Child>,
     urls: Vec<String>,
@@ -94,7 +94,7 @@ pub(crate) struct Cluster {
 impl Drop for Cluster {
     fn drop(&mut self) {
         for member in &mut self.members {
-            // It may have ended already.
+            // It may already have exited.
             let _ = member.kill();
             let _ = member.wait();
         }
@@ -198,7 +198,7 @@ impl Cluster {
         filling.join_all().await.into_iter().collect()
     }
 
-    /// Loads the leader with this many clients, for the usual [`TIME`].
+    /// Runs the given number of clients against the leader for [`TIME`].
     pub(crate) async fn measure(
         &mut self,
         operation: Operation,
@@ -208,7 +208,7 @@ impl Cluster {
             .await
     }
 
-    /// Loads the leader with this many clients until `end`.
+    /// Runs the given number of clients against the leader until `end`.
     pub(crate) async fn measure_until(
         &mut self,
         end: End,
@@ -255,9 +255,8 @@ impl Cluster {
         })
     }
 
-    /// Waits until the members have finished their work in the background, so that it does not slow
-    /// down the next measurement. Returns the processor time of that work, in microseconds. Only
-    /// has an effect on Linux.
+    /// Waits for the members to finish their background work, so that it does not slow down the
+    /// next measurement. Returns the CPU time of that work, in microseconds. Works only on Linux.
     pub(crate) async fn settle(&self) -> f64 {
         const STEP: Duration = Duration::from_millis(300);
         let (start, before) = (Instant::now(), self.processor_time());
@@ -270,12 +269,12 @@ impl Cluster {
         (self.processor_time() - before) * 1e6
     }
 
-    /// The processor time that the members have used so far, in seconds. Only available on Linux.
+    /// The CPU time that the members have used so far, in seconds. Only available on Linux.
     fn processor_time(&self) -> f64 {
         const TICKS_PER_SECOND: f64 = 100.0;
         let ticks = |member: &Child| -> Option<f64> {
             let stat = fs::read_to_string(format!("/proc/{}/stat", member.id())).ok()?;
-            // The name of the program may have spaces.
+            // The program's name may contain spaces.
             let (_, fields) = stat.rsplit_once(')')?;
             let fields: Vec<&str> = fields.split_whitespace().collect();
             let number = |at: usize| fields.get(at)?.parse::<f64>().ok();
@@ -288,7 +287,7 @@ impl Cluster {
         all.sum::<f64>() / TICKS_PER_SECOND
     }
 
-    /// The number of thread switches of all members so far. Only available on Linux.
+    /// The members' total number of context switches so far. Only available on Linux.
     fn switches(&self) -> f64 {
         let of_thread = |directory: io::Result<fs::DirEntry>| -> Option<f64> {
             let status = fs::read_to_string(directory.ok()?.path().join("status")).ok()?;
@@ -302,7 +301,7 @@ impl Cluster {
         };
         let of_member = |member: &Child| {
             let threads = fs::read_dir(format!("/proc/{}/task", member.id()));
-            // A thread may have ended meanwhile.
+            // A thread may have exited in the meantime.
             threads.map_or(f64::NAN, |threads| threads.filter_map(of_thread).sum())
         };
         self.members.iter().map(of_member).sum()

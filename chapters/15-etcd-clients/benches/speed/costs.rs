@@ -1,4 +1,4 @@
-//! What the members do for each operation: processor time, thread switches and system calls.
+//! The members' cost per operation: CPU time, context switches and system calls.
 
 use std::ffi::OsString;
 use std::path::Path;
@@ -11,7 +11,7 @@ use super::{ETCD_OPTIONS, OURS, READERS, Result, WRITERS, find_etcd, median};
 /// How long `perf` may take to start, and to notice that a measurement has ended.
 const MARGIN: Duration = Duration::from_millis(300);
 
-/// A program, and what was measured for each load.
+/// A program and its results for each workload.
 struct Program {
     name: String,
     cluster: Cluster,
@@ -66,8 +66,8 @@ pub(crate) async fn run(directory: &Path, rounds: usize) -> Result<()> {
     Ok(())
 }
 
-/// Loads a cluster. Also returns the number of system calls for each operation, or NaN if the
-/// program `perf` cannot count them here.
+/// Measures one workload. Also returns the system calls per operation, or NaN if `perf` cannot
+/// count them on this machine.
 async fn measure(
     cluster: &mut Cluster,
     operation: Operation,

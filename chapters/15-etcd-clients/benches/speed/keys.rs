@@ -8,17 +8,17 @@ use super::{OURS, Result, print_method};
 
 const MANY_KEYS: usize = 10_000_000;
 
-/// The store indexes its changes in the background, after every this many revisions.
+/// The number of revisions in a layer. The store indexes each full layer in the background.
 const LAYER: usize = 100_000;
 
-/// The numbers of clients, each with the number of their puts in a round. Many clients write a
-/// whole layer, so that every round includes the work on the index.
+/// Each workload's number of clients and total puts per round. The concurrent workload writes a
+/// whole layer, so that every round includes the indexing work.
 const LOADS: [(usize, usize); 2] = [(1, 2000), (64, LAYER)];
 
-/// The number of puts before the first round. They bring the index into the store's cache.
+/// The number of warm-up puts, which bring the index into the store's cache.
 const WARM_UP: usize = 2 * LAYER;
 
-/// Measures puts. Their processor time includes the background work that follows them.
+/// Measures puts. Their CPU time includes the background work that follows them.
 async fn measure(cluster: &mut Cluster, clients: usize, puts: usize) -> Result<Measured> {
     let measuring = cluster.measure_until(End::Calls(puts), Operation::Put, clients);
     let mut measured = measuring.await?;

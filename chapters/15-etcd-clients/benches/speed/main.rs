@@ -1,18 +1,17 @@
 //! Compares three members of this chapter's program with three members of etcd.
 //!
 //! `cargo bench -p ch15-etcd-clients --bench speed` starts both clusters as processes, with their
-//! files below the working directory, and loads them through the same client. The program
-//! `etcd` comes from the environment variable `ETCD`, or from `PATH`. Without it, only this
-//! chapter's program is measured. The measurements take turns, so that other load on the machine
-//! affects all of them alike. A number after `--` sets the number of rounds.
+//! files under the working directory, and drives them with the same client. It finds `etcd` through
+//! the environment variable `ETCD`, or on the `PATH`. Without etcd, only this chapter's program is
+//! measured. The measurements are interleaved, so that background load affects them all equally. A
+//! number after `--` sets the number of rounds.
 //!
-//! The word `watchers` after `--` measures puts while other clients watch. The word `keys` measures
-//! them with ten million keys, which takes several minutes and up to 30 GB of disk space.
+//! `-- watchers` measures puts while other clients watch. `-- keys` measures puts with ten million
+//! keys, which takes several minutes and up to 30 GB of disk space.
 //!
-//! The word `costs` after `--` prints what the members do for each operation instead of how fast
-//! they are. Other load on the machine hardly changes these numbers. The variable `OTHERS` can list
-//! other builds of this chapter's program to compare with, separated like the directories in
-//! `PATH`.
+//! `-- costs` prints the members' cost per operation instead of their speed. Background load hardly
+//! affects these numbers. To compare other builds of this chapter's program, list them in the
+//! environment variable `OTHERS`, separated as in `PATH`.
 
 mod client;
 mod cluster;
@@ -35,18 +34,18 @@ type Result<T> = std::result::Result<T, Box<dyn Error + Send + Sync>>;
 /// The number of times that each measurement is repeated. The table shows medians.
 const ROUNDS: usize = 9;
 
-/// The numbers of clients that write at the same time. Each has its own connection, and sends the
-/// next request after the answer to the previous one.
+/// The numbers of concurrent writers. Each has its own connection, and waits for a response before
+/// it sends the next request.
 const WRITERS: [usize; 3] = [1, 64, 256];
 
 /// This chapter's program.
 const OURS: &str = env!("CARGO_BIN_EXE_ch15-etcd-clients");
 
-/// The number of clients that read at the same time.
+/// The number of concurrent readers.
 const READERS: usize = 64;
 
-/// The options of etcd that this chapter's program does not have. The quota is the largest that
-/// etcd recommends. Only errors are logged, because log messages cost time.
+/// Options for etcd that this chapter's program does not have. The quota is the largest that etcd
+/// recommends. Only errors are logged, because logging takes time.
 const ETCD_OPTIONS: [&str; 4] = [
     "--quota-backend-bytes",
     "8589934592",
@@ -60,7 +59,7 @@ fn median(values: impl Iterator<Item = f64>) -> f64 {
     values[values.len() / 2]
 }
 
-/// The program `etcd` with its version, if there is one.
+/// Returns the `etcd` program and its version, if it is installed.
 fn find_etcd() -> Option<(OsString, String)> {
     let program = std::env::var_os("ETCD").unwrap_or_else(|| "etcd".into());
     let output = Command::new(&program).arg("--version").output().ok()?;
@@ -73,7 +72,7 @@ fn has_argument(word: &str) -> bool {
     std::env::args().any(|argument| argument == word)
 }
 
-/// Prints the lines above a table, which say how it was measured.
+/// Prints the header lines that say how a table was measured.
 fn print_method(rounds: usize, compared: &str, arguments: &str) {
     println!(
         "# note: Medians of {rounds} rounds. {compared}. Each cluster has three members, on one disk \
@@ -113,13 +112,13 @@ async fn run(directory: &Path, rounds: usize) -> Result<()> {
     Ok(())
 }
 
-// The clients need only one thread, and leave the other processors to the members.
+// One thread is enough for the clients, and leaves the other CPUs to the members.
 #[tokio::main(flavor = "current_thread")]
 async fn main() -> Result<()> {
     let rounds = std::env::args()
         .skip(1)
         .find_map(|argument| argument.parse().ok());
-    // Not in the system's temporary directory, which may be in memory.
+    // Avoid the system's temporary directory, which may be in memory.
     let directory = format!("bench-{}", std::process::id());
     let directory = Path::new(&directory);
     fs::create_dir(directory)?;

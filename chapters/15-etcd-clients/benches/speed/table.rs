@@ -6,7 +6,7 @@ use super::{READERS, Result, WRITERS, median};
 /// The results of one cluster, in the order of the rounds.
 #[derive(Default)]
 pub(crate) struct Results {
-    /// For each of [`WRITERS`].
+    /// One series for each element of [`WRITERS`].
     puts: [Vec<Measured>; WRITERS.len()],
     linearizable: Vec<Measured>,
     serializable: Vec<Measured>,
@@ -30,7 +30,7 @@ impl Results {
     }
 }
 
-/// A row of the table: the medians of both programs, and that of their ratios.
+/// Prints a table row: each program's median, and the median of the per-round ratios.
 pub(crate) fn row(name: &str, ours: &[f64], etcds: Option<&[f64]>, show: impl Fn(f64) -> String) {
     let our = show(median(ours.iter().copied()));
     match etcds {

@@ -18,13 +18,13 @@ use super::Result;
 use super::cluster::{Cluster, Measured, Operation, key};
 use super::table::row;
 
-/// The number of connections among which the watches are divided.
+/// The number of connections that the watches are spread over.
 const CONNECTIONS: usize = 100;
 
 /// How long the watches may take to receive all events.
 const TIMEOUT: Duration = Duration::from_secs(60);
 
-/// The name of each load, the number of its watches, and the key of each watch. Key 0 is written.
+/// A workload: its name, its number of watches, and the key of each watch. The writer puts key 0.
 type Load = (&'static str, usize, fn(usize) -> usize);
 const LOADS: [Load; 3] = [
     ("no watches", 0, |_| 0),
@@ -32,7 +32,7 @@ const LOADS: [Load; 3] = [
     ("1000 watches of this key", 1000, |_| 0),
 ];
 
-/// The puts, and the time from the last one until the watches had all events.
+/// The results of the puts, and the time from the last put until the watches had all events.
 type Outcome = (Measured, Duration);
 
 /// Measures the clusters in turn, and prints a table.

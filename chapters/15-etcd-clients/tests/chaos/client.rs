@@ -1,4 +1,4 @@
-//! A client that can use any member, and moves to another one after a failure.
+//! A client that can use any member, and fails over to another after an error.
 
 use std::time::Duration;
 
@@ -17,17 +17,17 @@ use tokio::time::{sleep, timeout};
 use tonic::transport::{Channel, Endpoint};
 use tonic::{Code, Response, Status};
 
-/// How long a client waits for an answer before it turns to another member. This is less than the
-/// members' own limit, so an operation often takes effect after its client has given up.
+/// How long a client waits for an answer before it tries another member. This is shorter than the
+/// members' own timeout, so an operation often takes effect after its client has given up.
 const TIMEOUT: Duration = Duration::from_secs(3);
 
 /// The pause after a failure.
 const PAUSE: Duration = Duration::from_millis(50);
 
-/// Why a request has no answer.
+/// Why a request failed.
 #[derive(Debug)]
 pub(crate) enum Trouble {
-    /// It is unknown whether the request has taken effect, or will do so later.
+    /// The request may or may not have taken effect, and may still do so.
     Unknown,
     /// The server refused the request.
     Refused(Status),
@@ -35,7 +35,7 @@ pub(crate) enum Trouble {
 
 pub(crate) struct Client {
     members: Vec<Channel>,
-    /// The member that it uses now.
+    /// The index of the current member.
     member: usize,
     pub(crate) random: StdRng,
 }
@@ -61,13 +61,13 @@ impl Client {
         self.members[self.member].clone()
     }
 
-    /// Turns to another member.
+    /// Switches to another member.
     pub(crate) async fn leave(&mut self) {
         self.member = (self.member + self.random.random_range(1..3)) % self.members.len();
         sleep(PAUSE).await;
     }
 
-    /// Sends a request to some member.
+    /// Sends a request to the current member, or occasionally to a random one.
     pub(crate) async fn call<T, F>(&mut self, call: impl FnOnce(Channel) -> F) -> Result<T, Trouble>
     where
         F: Future<Output = Result<Response<T>, Status>>,
@@ -98,7 +98,7 @@ impl Client {
         })
     }
 
-    /// Reads a key, linearizably.
+    /// Performs a linearizable read of a key.
     pub(crate) async fn get(&mut self, key: &str) -> Result<Option<KeyValue>, Trouble> {
         let request = read(key);
         let found = self.call(|channel| async move { KvClient::new(channel).range(request).await });
@@ -153,11 +153,11 @@ fn written(answer: TxnResponse) -> Written {
     Written::No(found.collect())
 }
 
-/// Whether a status can be the effect of a fault.
+/// Whether an injected fault could have caused this status.
 fn is_temporary(status: &Status) -> bool {
-    // Statuses with a source are made by the client itself, for lost connections.
+    // A status with a source comes from the client itself, and means that the connection was lost.
     let is_lost = std::error::Error::source(status).is_some();
-    // A member whose disk has failed may get a read before it stops.
+    // A member whose disk has failed may receive a read before it stops.
     let text = status.message();
     let is_disk = text.contains("cannot read the store")
         && (text.contains("os error 5") || text.contains("I/O error"));
@@ -179,7 +179,7 @@ fn write(key: &str, value: &str) -> PutRequest {
     }
 }
 
-/// The comparison that holds if a property of the key has exactly this value.
+/// Returns a comparison that holds if the key's property has exactly this value.
 pub(crate) fn equals(key: &str, property: TargetUnion) -> Compare {
     let target = match property {
         TargetUnion::Version(_) => CompareTarget::Version,

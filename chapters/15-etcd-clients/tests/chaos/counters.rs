@@ -1,5 +1,5 @@
-//! Clients that add 1 to the same counter. Each addition counts exactly once, even if its client
-//! must repeat it because the outcome of earlier attempts is unknown.
+//! Clients that increment the same counter. Each increment counts exactly once, even if its client
+//! has to retry because the outcome of an earlier attempt is unknown.
 
 use ch15_etcd_clients::proto::etcdserverpb::compare::TargetUnion;
 
@@ -9,11 +9,11 @@ use crate::shared::{Shared, known};
 
 pub(crate) const COUNTER: &str = "counter";
 
-/// Adds until the test is over, and then finishes the last addition. Returns the number of
-/// additions.
+/// Increments the counter until the test is over, and completes the last increment. Returns the
+/// number of increments.
 ///
-/// Each addition also writes a key of the client, whose version is then the number of its
-/// additions. A transaction with an outdated version changes nothing.
+/// Each increment also writes a per-client key, whose version therefore counts that client's
+/// increments. A transaction with a stale version changes nothing.
 pub(crate) async fn work(mut client: Client, id: usize, shared: Shared) -> Result<i64, String> {
     let own = format!("counter-client/{id}");
     let mut done = 0;

@@ -1,7 +1,7 @@
 //! Disks that can lose power: each is an XFS file system in an image file.
 //!
-//! `kill -9` cannot reveal a missing sync, because the kernel still writes its cache. A forced
-//! shutdown of the file system discards that cache, and makes all further I/O fail.
+//! `kill -9` cannot reveal a missing sync, because the kernel still flushes its page cache. A
+//! forced shutdown of the file system discards that cache, and makes all further I/O fail.
 
 use std::fs::{self, File};
 use std::path::Path;
@@ -34,9 +34,9 @@ impl Disk {
         Ok(disk)
     }
 
-    /// Loses the writes that were not synced, and fails all I/O until [`Disk::remount`].
+    /// Discards unsynced writes, and fails all I/O until [`Disk::remount`].
     pub(crate) fn cut_power(&self) -> Result<(), String> {
-        // If nothing were mounted here, the shutdown would hit the computer's own file system.
+        // If nothing were mounted here, the shutdown would hit the host's file system.
         run("mountpoint", &["-q", &self.mount_point])?;
         run("xfs_io", &["-x", "-c", "shutdown", &self.mount_point])
     }
@@ -54,7 +54,7 @@ impl Disk {
 
 impl Drop for Disk {
     fn drop(&mut self) {
-        // If this fails, the mount ends with its namespace.
+        // If this fails, the mount goes away with its namespace.
         let _ = run("umount", &[&self.mount_point]);
     }
 }

@@ -1,4 +1,4 @@
-//! The history of all keys, as each member has it at the end, and what it must contain.
+//! Reads each member's final history of all keys, and checks it.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -15,7 +15,7 @@ use crate::locks::{LOCK, PROTECTED};
 use crate::shared::Write;
 use crate::watchers::{Change, changes, open};
 
-/// The time limit for each answer. There are no faults any more.
+/// The timeout for each answer. All faults are healed by this point.
 const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// The number of revisions at which the state is compared.
@@ -33,12 +33,12 @@ pub(crate) async fn read(member: Channel, last: i64) -> Result<Vec<Change>, Stri
         let answer = answer.map_err(|status| format!("no history: {status}"))?;
         history.extend(changes(answer.ok_or("the history has ended")?, &mut next)?);
     }
-    // Leases may still end, which deletes keys after `last`.
+    // Leases may still expire, which deletes keys after `last`.
     history.retain(|change| change.revision <= last);
     Ok(history)
 }
 
-/// Fails if a watcher or a member, called `name`, has seen other changes than `history`.
+/// Fails if the changes seen by `name`, a watcher or a member, differ from `history`.
 pub(crate) fn same(name: &str, seen: &[Change], history: &[Change]) -> Result<(), String> {
     for (one, other) in seen.iter().zip(history) {
         if one != other {
@@ -52,7 +52,7 @@ pub(crate) fn same(name: &str, seen: &[Change], history: &[Change]) -> Result<()
     Ok(())
 }
 
-/// Compares the keys that a member has at some revisions with those that follow from the history.
+/// Compares a member's keys at random revisions with the result of replaying the history.
 pub(crate) async fn check_states(
     member: Channel,
     history: &[Change],
@@ -103,7 +103,7 @@ pub(crate) fn check_writes(history: &[Change], acknowledged: &[Write]) -> Result
     for change in history {
         let Some(value) = &change.value else { continue };
         writes.insert((change.revision, &change.key[..], &value[..]));
-        // Keys of locks have empty values. Every other key gets a new value with each write.
+        // Lock keys have empty values. Every other key gets a new value with each write.
         if !value.is_empty() && !values.insert((&change.key, value)) {
             return Err(format!("{change:?} took effect twice"));
         }
@@ -117,8 +117,8 @@ pub(crate) fn check_writes(history: &[Change], acknowledged: &[Write]) -> Result
     Ok(())
 }
 
-/// Fails if a client wrote what the lock protects while another one had the lock. The holder is the
-/// client with the oldest key. Returns the number of holders that wrote.
+/// Fails if a client wrote the protected key without holding the lock. The holder is the client
+/// with the oldest lock key. Returns the number of holders that wrote.
 pub(crate) fn check_lock(history: &[Change]) -> Result<usize, String> {
     let mut line = BTreeMap::new();
     let mut holders = BTreeSet::new();

@@ -1,8 +1,7 @@
-//! Clients that take the same lock, each with a lease of its own.
+//! Clients that compete for the same lock, each with its own lease.
 //!
-//! The revision that created the holder's key is the holder's fencing token. Each write compares
-//! this token, so it fails as soon as the client has lost the lock, even if the client does not
-//! know that yet.
+//! The holder's fencing token is the create revision of its key. Each write checks this token, so
+//! it fails as soon as the client has lost the lock, even if the client does not know that yet.
 
 use std::time::Duration;
 
@@ -21,10 +20,10 @@ use tonic::Code;
 use crate::client::{Client, Trouble, Written, equals};
 use crate::shared::{Shared, known};
 
-/// The keys of the clients that wait for the lock begin with this.
+/// The lock's name, which is the prefix of the holder's and the waiters' keys.
 pub(crate) const LOCK: &str = "lock";
 
-/// What the lock protects. The value begins with the token of the writer.
+/// The key that the lock protects. Its value begins with the writer's token.
 pub(crate) const PROTECTED: &str = "protected";
 
 /// The time to live of the leases, in seconds.
@@ -33,7 +32,7 @@ const TTL: i64 = 4;
 /// How long a client waits for the lock. Former holders may still have a lease.
 const TIMEOUT: Duration = Duration::from_secs(20);
 
-/// Takes the lock again and again, until the test is over.
+/// Acquires the lock repeatedly until the test is over.
 pub(crate) async fn work(mut client: Client, shared: Shared) -> Result<(), String> {
     let mut is_over = shared.is_over.subscribe();
     while !shared.is_over() {
@@ -57,13 +56,13 @@ pub(crate) async fn work(mut client: Client, shared: Shared) -> Result<(), Strin
     Ok(())
 }
 
-/// Takes the lock and writes. Then releases the lock, or goes on writing until the lease ends.
+/// Acquires the lock and writes. Then releases it, or keeps writing until the lease expires.
 async fn hold(client: &mut Client, lease: i64, shared: &Shared) -> Result<(), String> {
     let Some(key) = take(client, lease).await? else {
         return Ok(());
     };
     let Some(Some(found)) = known(client.get(&key).await)? else {
-        // The lease has ended already, or there is no answer.
+        // The lease has already expired, or there is no answer.
         return Ok(());
     };
     let token = found.create_revision;
@@ -78,8 +77,8 @@ async fn hold(client: &mut Client, lease: i64, shared: &Shared) -> Result<(), St
         key: Bytes::copy_from_slice(key.as_bytes()),
     };
     let is_free = match client.random.random_range(0..24) {
-        // Like a client that hangs: it does not release the lock, and later continues to write.
-        // This is rare, because it blocks the others for seconds.
+        // Act like a stalled client, which never releases the lock and later keeps writing. Do this
+        // rarely, because it blocks the others for seconds.
         0 => return outlive_lease(client, &key, token, shared).await,
         1..8 => revoke(client, lease).await?,
         _ => known(
@@ -98,7 +97,7 @@ async fn hold(client: &mut Client, lease: i64, shared: &Shared) -> Result<(), St
     Ok(())
 }
 
-/// Writes until the lease ends, which it does because nobody renews it.
+/// Keeps writing, without renewing the lease, until it expires.
 async fn outlive_lease(
     client: &mut Client,
     key: &str,
@@ -111,7 +110,7 @@ async fn outlive_lease(
     Ok(())
 }
 
-/// Ends a lease. Returns `None` if the outcome is unknown.
+/// Revokes a lease. Returns `None` if the outcome is unknown.
 async fn revoke(client: &mut Client, id: i64) -> Result<Option<()>, String> {
     let request = LeaseRevokeRequest { id };
     let revoked = client
@@ -127,7 +126,7 @@ fn ignore_ended_lease<T: Default>(trouble: Trouble) -> Result<T, Trouble> {
     }
 }
 
-/// Waits for the lock, and renews the lease meanwhile. Returns the key of the holder.
+/// Waits for the lock while renewing the lease. Returns the holder's key.
 async fn take(client: &mut Client, lease: i64) -> Result<Option<String>, String> {
     let request = LockRequest {
         name: LOCK.into(),
@@ -142,7 +141,8 @@ async fn take(client: &mut Client, lease: i64) -> Result<Option<String>, String>
             let renew = tokio_stream::iter([LeaseKeepAliveRequest { id: lease }]);
             let mut leases = LeaseClient::new(channel.clone());
             if let Ok(answers) = leases.lease_keep_alive(renew).await {
-                // After an error, the lease may end, and the client loses its place.
+                // After an error, the lease may expire, and the client loses its place in the
+                // queue.
                 let _ = answers.into_inner().message().await;
             }
             sleep(Duration::from_secs(1)).await;
@@ -157,13 +157,13 @@ async fn take(client: &mut Client, lease: i64) -> Result<Option<String>, String>
             let key = String::from_utf8(taken.key.to_vec());
             key.map(Some).map_err(|error| error.to_string())
         }
-        // As in etcd, the service Lock has this status if the lease has ended.
+        // As in etcd, the `Lock` service returns this status if the lease has expired.
         Err(Trouble::Refused(status)) if status.message().contains("lease not found") => Ok(None),
         trouble => known(trouble).map(|_| None),
     }
 }
 
-/// Writes if the client has the lock. Returns whether it did, if that is known.
+/// Writes if the client holds the lock. Returns whether it did, or `None` if that is unknown.
 async fn write(
     client: &mut Client,
     key: &str,

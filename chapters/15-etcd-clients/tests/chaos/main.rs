@@ -1,11 +1,11 @@
-//! Three members as separate processes, under `kill -9`, `kill -STOP`, network partitions and
-//! failing disks, while several kinds of clients work on any of them.
+//! Runs three members as separate processes, and subjects them to `kill -9`, `kill -STOP`, network
+//! partitions and disk failures while several kinds of clients use them. To run more rounds:
 //!
 //! ```text
 //! CHAOS_ROUNDS=100 cargo test -p ch15-etcd-clients --test chaos -- --nocapture
 //! ```
 //!
-//! runs more rounds. `SEED` repeats the faults of an earlier run, but not their exact timing.
+//! `SEED` replays the faults of an earlier run, but not their exact timing.
 //!
 //! As root on Linux, each member gets its own network namespace (this needs `iproute2`) and its own
 //! file system, which can lose power (this also needs `xfsprogs`). Otherwise, or if
@@ -45,11 +45,11 @@ use registers::Registers;
 use shared::{Done, Shared, lock};
 use watchers::{Change, Seen};
 
-/// How long the cluster may need to serve again after faults, on a busy machine. An election takes
-/// two seconds.
+/// How long the cluster may take to recover from faults on a busy machine. An election takes two
+/// seconds.
 const RECOVERY: Duration = Duration::from_secs(30);
 
-/// How long clients may need to finish.
+/// How long clients may take to finish.
 const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// The number of clients of each kind.
@@ -79,7 +79,7 @@ async fn histories_are_linearizable_and_complete_whatever_fails() {
     );
     println!("{replay}");
     let directory = tempfile::Builder::new().prefix("chaos-").tempdir();
-    // After a failure, the files remain.
+    // Keep the files if the test fails.
     let directory = directory.expect("the disk works").keep();
     let mut test = Test::new(&directory, seed)
         .await
@@ -103,11 +103,11 @@ struct Test {
     shared: Shared,
     registers: Arc<Registers>,
     watched: Vec<Seen>,
-    /// The history of each member, at the end.
+    /// Each member's final history.
     histories: Vec<Vec<Change>>,
     /// The last revision, as soon as it is known.
     last: watch::Sender<i64>,
-    /// The clients. Counters return the number of their additions.
+    /// The client tasks. A counter client returns its number of increments.
     clients: JoinSet<Result<i64, String>>,
     watchers: JoinSet<Result<(), String>>,
     slowest: Duration,
@@ -183,7 +183,7 @@ impl Test {
         self.finish().await
     }
 
-    /// Causes the faults of a round, and waits until the cluster serves again.
+    /// Injects a round's faults, heals them, and waits until the cluster recovers.
     async fn disturb(&mut self, round: &Round) -> Result<(), String> {
         self.members.check()?;
         let leader = self.leader().await;
@@ -219,8 +219,7 @@ impl Test {
         Ok(())
     }
 
-    /// Waits until the clients have made enough progress. Fails if this takes too long, or if a
-    /// client ends.
+    /// Waits until the clients have made enough progress. Fails on timeout, or if a client exits.
     async fn progress(&mut self, is_enough: impl Fn(&Done, &Done) -> bool) -> Result<(), String> {
         let mut done = self.shared.done.subscribe();
         let before = *done.borrow();
@@ -245,7 +244,7 @@ impl Test {
         }
     }
 
-    /// The leader, or another member if there is no leader.
+    /// Returns the leader, or member 0 if there is none.
     async fn leader(&self) -> usize {
         for (id, member) in self.channels.iter().enumerate() {
             let mut member = MaintenanceClient::new(member.clone());
@@ -276,8 +275,8 @@ impl Test {
         let mut client = Client::new(&self.members.clients, 0);
         let mut last = 0;
         for _ in 0..100 {
-            // Revisions are never 0. After an unknown outcome, the next attempt needs another
-            // value.
+            // Revisions are never 0. Each attempt needs a fresh value, because an earlier one may
+            // have taken effect.
             let value = client.random.random::<u64>().to_string();
             last = shared::known(client.put("last", &value).await)?.unwrap_or(0);
             if last > 0 {
@@ -330,7 +329,7 @@ impl Test {
         Ok(())
     }
 
-    /// Writes files with everything that the clients have seen.
+    /// Saves everything that the clients have seen to files in `directory`.
     fn save(&self, directory: &Path) {
         let write = |name: &str, text: String| {
             if let Err(error) = std::fs::write(directory.join(name), text) {

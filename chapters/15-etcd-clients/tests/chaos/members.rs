@@ -1,4 +1,4 @@
-//! The members of the cluster, each of them a process.
+//! The members of the cluster, each in its own process.
 
 use std::collections::BTreeSet;
 use std::fs::{File, OpenOptions};
@@ -23,12 +23,12 @@ pub(crate) struct Members {
     disks: Vec<Disk>,
     /// `None` while a member is down.
     processes: Vec<Option<Child>>,
-    /// The members whose disks have failed. They may end by themselves.
+    /// The members whose disks have failed. They are allowed to exit on their own.
     failed: BTreeSet<usize>,
 }
 
-/// A shell command that runs a program. If the program writes beyond the maximum size of a file,
-/// the write fails, instead of ending the program with a signal.
+/// A shell command that runs a program with `SIGXFSZ` ignored, so that a write beyond the file size
+/// limit fails instead of killing the program.
 const WITHOUT_SIGNAL: &str = r#"trap '' XFSZ && exec "$0" "$@""#;
 
 impl Members {
@@ -58,7 +58,7 @@ impl Members {
         })
     }
 
-    /// Starts a member, or starts it again.
+    /// Starts or restarts a member.
     pub(crate) fn start(&mut self, id: usize) -> Result<(), String> {
         let output = || -> std::io::Result<File> {
             let file = self.directory.join(format!("member-{id}.log"));
@@ -96,17 +96,18 @@ impl Members {
         Ok(())
     }
 
-    /// `kill -9`.
+    /// Kills a member, as `kill -9` does.
     pub(crate) fn kill(&mut self, id: usize) {
         if let Some(mut child) = self.processes[id].take() {
-            // It may have ended by itself; `check` finds that.
+            // It may already have exited. Reporting that is the job of `check`.
             let _ = child.kill();
             let _ = child.wait();
         }
     }
 
-    /// From now on, the member cannot write beyond the first 1000 bytes of a file. Files keep their
-    /// content. Only Linux can change this for a running program; elsewhere, the member is killed.
+    /// Simulates a full disk: writes beyond the first 1000 bytes of a file fail, but files keep
+    /// their contents. Only Linux can set this limit on a running process; elsewhere, the member is
+    /// killed.
     pub(crate) fn fill_disk(&mut self, id: usize) -> Result<(), String> {
         self.failed.insert(id);
         let Some(child) = self.processes[id]
@@ -120,7 +121,7 @@ impl Members {
         run("prlimit", &["--fsize=1000", "--pid", &id])
     }
 
-    /// Cuts the power of these members' disks. The members keep running, and get I/O errors.
+    /// Cuts power to these members' disks. The members keep running, and get I/O errors.
     pub(crate) fn cut_power(&mut self, members: &[usize]) -> Result<(), String> {
         for id in members {
             self.failed.insert(*id);
@@ -132,7 +133,7 @@ impl Members {
         Ok(())
     }
 
-    /// `kill -STOP` or `kill -CONT`. Does nothing on Windows, which has no such signals.
+    /// Runs `kill -STOP` or `kill -CONT`. Does nothing on Windows, which has no such signals.
     pub(crate) fn signal(&self, id: usize, signal: &str) -> Result<(), String> {
         let Some(child) = self.processes[id].as_ref().filter(|_| cfg!(unix)) else {
             return Ok(());
@@ -141,7 +142,7 @@ impl Members {
         run("kill", &[signal, &id])
     }
 
-    /// Ends all faults: members that are down start again.
+    /// Heals all faults, and restarts the members that are down.
     pub(crate) fn heal(&mut self) -> Result<(), String> {
         self.network.heal()?;
         for id in std::mem::take(&mut self.failed) {
@@ -159,7 +160,7 @@ impl Members {
         Ok(())
     }
 
-    /// Fails if a member has ended by itself.
+    /// Fails if a member has exited unexpectedly.
     pub(crate) fn check(&mut self) -> Result<(), String> {
         for (id, process) in self.processes.iter_mut().enumerate() {
             let Some(child) = process.as_mut().filter(|_| !self.failed.contains(&id)) else {
@@ -189,8 +190,8 @@ pub(crate) fn run(program: &str, arguments: &[&str]) -> Result<(), String> {
     }
 }
 
-/// An address that stays free while its member is down: operating systems use higher ports for
-/// outgoing connections.
+/// Returns an address that stays free while its member is down: the port is below the ephemeral
+/// range, which outgoing connections use.
 fn free_address(random: &mut StdRng) -> String {
     loop {
         let address = format!("127.0.0.1:{}", random.random_range(10_000..30_000));

@@ -1,8 +1,8 @@
 //! A real network: each member has a Linux network namespace, and a router drops packets.
 //!
-//! The test first restarts itself in new network, mount and process namespaces. There, it is the
-//! router, and it runs the clients. So it never changes the computer's own network or mounts, and
-//! the kernel removes everything when the test ends, even after `kill -9`.
+//! The test first re-executes itself in new network, mount and PID namespaces, where it acts as the
+//! router and runs the clients. It therefore never changes the host's network or mounts, and the
+//! kernel cleans everything up when the test exits, even after `kill -9`.
 
 use std::env;
 use std::process::Command;
@@ -10,7 +10,7 @@ use std::process::Command;
 use crate::members::run;
 use crate::network::Link;
 
-/// The environment variable that is `inside` in the restarted test. `no` turns namespaces off.
+/// An environment variable, set to `inside` in the re-executed test. `no` turns namespaces off.
 const MODE: &str = "CHAOS_NAMESPACES";
 
 /// The arguments of `unshare`, up to the program to run. `ip netns` keeps its names in `/run`.
@@ -28,7 +28,7 @@ const UNSHARE: [&str; 7] = [
        "$0" "$@""#,
 ];
 
-/// Whether this process is the restarted test.
+/// Whether this process is the re-executed test.
 pub(crate) fn is_inside() -> bool {
     env::var(MODE).is_ok_and(|mode| mode == "inside")
 }
@@ -39,7 +39,7 @@ pub(crate) fn run_inside(test: &str) -> Option<bool> {
     if is_inside() || env::var(MODE).is_ok_and(|mode| mode == "no") {
         return None;
     }
-    // In a container, even root may lack the permission, so try it out.
+    // In a container, even root may lack permission, so probe first.
     let probe = "ip netns add probe; ip netns exec probe ip link add type veth; ip rule";
     if run("unshare", &[&UNSHARE[..], &["sh", "-ec", probe]].concat()).is_err() {
         println!("using relays, because network namespaces need Linux, root and iproute2");
@@ -64,7 +64,7 @@ pub(crate) fn command(id: usize, program: &str) -> Command {
     if !is_inside() {
         return Command::new(program);
     }
-    // `ip netns exec` would also copy the mounts, and so keep the disks of other members in use.
+    // `ip netns exec` would also copy the mounts, which would keep other members' disks busy.
     let mut command = Command::new("nsenter");
     command.args([&format!("--net=/run/netns/member-{id}"), program]);
     command
@@ -77,7 +77,7 @@ pub(crate) struct Router {
 }
 
 impl Router {
-    /// Creates a namespace for each member, with a virtual cable to the router.
+    /// Creates a namespace for each member, connected to the router by a veth pair.
     pub(crate) fn new(members: usize) -> Result<Router, String> {
         for id in 0..members {
             let (name, host, router) = (format!("member-{id}"), host(id), format!("10.0.{id}.1"));

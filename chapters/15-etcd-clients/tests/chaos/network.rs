@@ -7,7 +7,7 @@ use crate::relays::Relays;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Link {
     Open,
-    /// Nothing arrives, but connections stay open. What was sent arrives once the link is open.
+    /// Nothing arrives, but connections stay open. Pending data arrives once the link reopens.
     Silent,
     /// Nothing arrives, and the sender gets errors.
     Closed,

@@ -8,7 +8,7 @@ use rand::{RngExt, SeedableRng};
 
 use crate::network::Link;
 
-/// A member, counted from the leader at the time of the fault: 0 is the leader itself.
+/// A member's position relative to the leader at the time of the fault: 0 is the leader itself.
 pub(crate) type Place = usize;
 
 /// Faults that begin together.
@@ -26,9 +26,9 @@ pub(crate) struct Round {
     pub(crate) cut: Vec<(Place, Place)>,
     /// How the cut links behave.
     pub(crate) link: Link,
-    /// The faults end after this number of acknowledged writes …
+    /// The number of acknowledged writes after which the faults are healed.
     pub(crate) writes: u64,
-    /// … or after this time, because many faults leave no quorum.
+    /// The maximum duration of the faults. Many of them leave no quorum, so no writes succeed.
     pub(crate) at_most: Duration,
 }
 
@@ -76,10 +76,10 @@ const KINDS: [Kind; 14] = [
     Kind::IsolateAndKill,
 ];
 
-/// The number of rounds in which each kind of fault occurs once.
+/// The number of rounds needed to cover every kind of fault once.
 pub(crate) const ALL_KINDS: usize = KINDS.len();
 
-/// Plans the rounds. Each series of [`ALL_KINDS`] has all kinds of faults, in random order.
+/// Plans the rounds. Each block of [`ALL_KINDS`] rounds has every kind of fault, in random order.
 pub(crate) fn plan(seed: u64, rounds: usize) -> Vec<Round> {
     let mut random = StdRng::seed_from_u64(seed);
     let mut plan = Vec::new();
@@ -93,7 +93,7 @@ pub(crate) fn plan(seed: u64, rounds: usize) -> Vec<Round> {
 }
 
 fn round(kind: Kind, random: &mut StdRng) -> Round {
-    // Faults of the leader are the most interesting ones.
+    // Favour the leader, whose failures are the most interesting.
     let one = [0, 0, 1, 2][random.random_range(0..4)];
     let (next, last) = ((one + 1) % 3, (one + 2) % 3);
     let mut round = Round {
@@ -130,7 +130,7 @@ fn round(kind: Kind, random: &mut StdRng) -> Round {
         kind,
         Kind::PauseOne | Kind::FillOne | Kind::UnplugOne | Kind::Isolate | Kind::Deafen
     ) {
-        // Enough for the others to elect a leader and to continue.
+        // Leave the others enough time to elect a leader and make progress.
         round.at_most += Duration::from_secs(3);
     }
     round

@@ -1,5 +1,5 @@
-//! Clients that read, write, and compare and swap the same keys. Their histories must be
-//! linearizable, according to the checker of the crate `todc-utils`.
+//! Clients that read, write and compare-and-swap the same keys. The checker from `todc-utils`
+//! verifies that their histories are linearizable.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
@@ -15,8 +15,8 @@ use todc_utils::{Action, History, Specification};
 use crate::client::{Client, Written, equals};
 use crate::shared::{Shared, known, lock};
 
-/// After this number of operations, the clients turn to the next key: the time to check a history
-/// grows faster than its length.
+/// The number of operations per key. The clients then move on to the next key, because the time to
+/// check a history grows faster than its length.
 const OPERATIONS: u64 = 200;
 
 /// An operation with its outcome. Each written value is unique. A missing key has the value 0.
@@ -28,12 +28,12 @@ pub(crate) enum Operation {
     Write {
         value: u64,
     },
-    /// The current value was the expected one, and was replaced by the new one.
+    /// A compare-and-swap found the expected value and replaced it.
     Swapped {
         expected: u64,
         value: u64,
     },
-    /// Another value than the expected one was found, so nothing was written.
+    /// A compare-and-swap found a different value, and wrote nothing.
     Kept {
         expected: u64,
         found: u64,
@@ -49,7 +49,7 @@ pub(crate) enum Operation {
     },
 }
 
-/// The beginning or the end of the operation with this number.
+/// The call or return of an operation, identified by its number.
 #[derive(Clone, Copy, Debug)]
 enum Event {
     Call(usize),
@@ -76,7 +76,7 @@ impl Registers {
         }
     }
 
-    /// Checks all histories. Returns their number.
+    /// Checks all histories, and returns how many there are.
     pub(crate) fn check(&self) -> Result<usize, String> {
         let histories = lock(&self.histories);
         for (key, events) in histories.iter() {
@@ -100,7 +100,7 @@ impl Registers {
     }
 }
 
-/// Works on the registers until the test is over.
+/// Runs random operations on the registers until the test is over.
 pub(crate) async fn work(
     mut client: Client,
     registers: Arc<Registers>,
@@ -122,7 +122,7 @@ pub(crate) async fn work(
             _ => swap(&mut client, &key, (last, value), &shared).await?,
         };
         let Some(operation) = operation else {
-            // A read without an answer says nothing.
+            // An unanswered read tells the checker nothing.
             shared.count(|done| done.unknown += 1);
             continue;
         };
@@ -200,7 +200,7 @@ pub(crate) fn number(found: Option<&KeyValue>) -> Result<u64, String> {
         .map_err(|_| format!("nobody has written `{text}`"))
 }
 
-/// A register for the checker, which asks whether an operation is possible in a state, and which
+/// The sequential specification of a register: whether an operation is valid in a state, and which
 /// state follows.
 struct Register;
 
@@ -279,7 +279,7 @@ fn is_linearizable(events: &[Event]) -> bool {
 mod tests {
     use super::*;
 
-    /// Each operation with the times of its call and its return.
+    /// Checks a history given as (call time, return time, operation) tuples.
     fn check(operations: &[(u32, u32, Operation)]) -> bool {
         let mut events = Vec::new();
         for (number, (call, end, operation)) in operations.iter().enumerate() {

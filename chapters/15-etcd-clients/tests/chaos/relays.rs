@@ -1,5 +1,5 @@
-//! A network without privileges. The members reach each other only through relays. So a test can
-//! cut the link between any two members, in one direction or in both.
+//! A network that needs no privileges. The members reach each other only through relays, so a test
+//! can cut the link between any two members, in one direction or in both.
 
 use std::io;
 use std::sync::Arc;
@@ -13,15 +13,15 @@ use tokio::time::timeout;
 
 use crate::network::Link;
 
-/// How long a member may take to introduce itself on a new connection.
+/// How long a member may take to send its handshake on a new connection.
 const HELLO_TIME: Duration = Duration::from_secs(10);
 
-/// The maximum number of bytes in which a member introduces itself.
+/// The maximum size of the handshake, in bytes.
 const MAX_HELLO: usize = 4096;
 
 /// The relays of all members.
 pub(crate) struct Relays {
-    /// The address of each member for the others.
+    /// The address at which the others reach each member.
     pub(crate) addresses: Vec<String>,
     links: Arc<Links>,
 }
@@ -30,7 +30,7 @@ pub(crate) struct Relays {
 struct Links(Vec<Vec<watch::Sender<Link>>>);
 
 impl Relays {
-    /// Creates a relay for each of the members, which listen at `members`.
+    /// Creates a relay for each member. `members` holds their listen addresses.
     pub(crate) async fn new(members: &[String]) -> io::Result<Relays> {
         let open = || watch::Sender::new(Link::Open);
         let from = || members.iter().map(|_| open()).collect();
@@ -81,7 +81,7 @@ impl Relay {
             };
             let relay = Arc::clone(&self);
             tokio::spawn(async move {
-                // Errors are those of members that were killed.
+                // Errors come from members that were killed.
                 let _ = relay.connect(stream).await;
             });
         }
@@ -112,7 +112,7 @@ impl Relay {
         }
     }
 
-    /// Finds out who connects: the first frame has the sender's own address.
+    /// Identifies the connecting member: its first frame contains its own address.
     async fn introduction(&self, stream: &mut TcpStream, hello: &mut Vec<u8>) -> io::Result<usize> {
         loop {
             let contains = |address: &String| {

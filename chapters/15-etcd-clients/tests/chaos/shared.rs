@@ -1,4 +1,4 @@
-//! What the clients tell the test while they work.
+//! State shared between the clients and the test.
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
@@ -11,14 +11,14 @@ use crate::client::Trouble;
 pub(crate) struct Done {
     pub(crate) reads: u64,
     pub(crate) writes: u64,
-    /// Operations of the registers that have no known outcome.
+    /// Register operations with an unknown outcome.
     pub(crate) unknown: u64,
     pub(crate) increments: u64,
-    /// How often a client got the lock.
+    /// The number of times that a client acquired the lock.
     pub(crate) locks: u64,
     /// Writes that were refused because their client no longer had the lock.
     pub(crate) fenced: u64,
-    /// How often watches were resumed.
+    /// The number of times that a watch was resumed.
     pub(crate) resumed: u64,
 }
 
@@ -55,7 +55,7 @@ impl Shared {
         *self.is_over.borrow()
     }
 
-    /// Notes a write, which must then be in the history.
+    /// Records an acknowledged write, which must then appear in the history.
     pub(crate) fn acknowledge(&self, revision: i64, key: &str, value: &str) {
         lock(&self.acknowledged).push(Write {
             revision,
@@ -69,12 +69,12 @@ impl Shared {
     }
 }
 
-/// Locks a mutex, even after a panic: the test then fails anyway, but must still write its report.
+/// Locks a mutex, even if it is poisoned: the test fails anyway, but must still write its report.
 pub(crate) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// Returns `None` if the outcome is unknown. Other errors are faults of the server.
+/// Returns `None` if the outcome is unknown. Any other error is a bug in the server.
 pub(crate) fn known<T>(outcome: Result<T, Trouble>) -> Result<Option<T>, String> {
     match outcome {
         Ok(answer) => Ok(Some(answer)),

@@ -19,11 +19,11 @@ use tonic::{Status, Streaming};
 use crate::client::Client;
 use crate::shared::{Shared, lock};
 
-/// After this time without an event, a watcher tries another member. There are writes all the time,
-/// so silence means that its member is cut off.
+/// How long a watcher waits for an event before it tries another member. Writes never stop, so
+/// silence means that its member is cut off.
 const SILENCE: Duration = Duration::from_secs(2);
 
-/// A change of a key.
+/// A change to a key.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Change {
     pub(crate) revision: i64,
@@ -44,7 +44,7 @@ pub(crate) async fn watch(
 ) -> Result<(), String> {
     let mut next = 1;
     loop {
-        // Even if nothing is wrong, the watcher turns to another member from time to time.
+        // Switch members from time to time, even if nothing is wrong.
         let answers = client.random.random_range(1..200);
         let mut stream = None;
         for _ in 0..answers {
@@ -78,7 +78,7 @@ async fn receive(
     timeout(SILENCE, answer).await.ok()?
 }
 
-/// Watches all keys from this revision on.
+/// Watches all keys, starting at revision `from`.
 pub(crate) async fn open(channel: Channel, from: i64) -> Result<Streaming<WatchResponse>, Status> {
     let all = Bytes::from_static(b"\0");
     let create = WatchCreateRequest {
@@ -90,13 +90,14 @@ pub(crate) async fn open(channel: Channel, from: i64) -> Result<Streaming<WatchR
     let request = WatchRequest {
         request_union: Some(RequestUnion::CreateRequest(create)),
     };
-    // The stream of requests stays open, as with etcd's own clients.
+    // Keep the request stream open, as etcd's own clients do.
     let requests = tokio_stream::once(request).chain(tokio_stream::pending());
     let mut client = WatchClient::new(channel).max_decoding_message_size(usize::MAX);
     Ok(client.watch(requests).await?.into_inner())
 }
 
-/// The changes of an answer. Fails unless they continue at the revision `next`, or later.
+/// Returns the changes in an answer, and advances `next`. Fails if they are out of order or start
+/// before `next`.
 pub(crate) fn changes(answer: WatchResponse, next: &mut i64) -> Result<Vec<Change>, String> {
     if answer.canceled {
         return Err(format!("a watch was canceled: {}", answer.cancel_reason));
@@ -106,8 +107,8 @@ pub(crate) fn changes(answer: WatchResponse, next: &mut i64) -> Result<Vec<Chang
     for event in answer.events {
         let is_put = event.r#type() == EventType::Put;
         let kv = event.kv.ok_or("an event has no key")?;
-        // All changes of a revision come in one answer, so a revision of an earlier answer is a
-        // repetition.
+        // All changes of a revision arrive in one answer, so a revision from an earlier answer is a
+        // duplicate.
         if kv.mod_revision < first || kv.mod_revision + 1 < *next {
             return Err(format!(
                 "revision {} came after revision {}",
@@ -125,7 +126,7 @@ pub(crate) fn changes(answer: WatchResponse, next: &mut i64) -> Result<Vec<Chang
     Ok(changes)
 }
 
-/// Changes as text, a line each.
+/// Formats changes as text, one per line.
 pub(crate) fn text(changes: &[Change]) -> String {
     let mut text = String::new();
     for change in changes {

@@ -41,7 +41,7 @@ impl Token {
         Token(token.parse().unwrap())
     }
 
-    /// A request with this token.
+    /// Wraps `message` in a request that carries this token.
     fn with<T>(&self, message: T) -> Request<T> {
         let mut request = Request::new(message);
         request.metadata_mut().insert("token", self.0.clone());
@@ -136,7 +136,8 @@ fn alone(test: impl AsyncFnOnce(Api)) {
     alone_then(test, clean_up);
 }
 
-/// Creates `root`, and `reader` who may read `r…` and write `w`. Then enables authentication.
+/// Creates the users `root` and `reader`, and enables authentication. `reader` may read keys that
+/// start with `r`, and write `w`.
 async fn enable(api: &Api) -> (Token, Token) {
     let mut auth = api.auth();
     auth.user_add(user("root", "secret")).await.unwrap();

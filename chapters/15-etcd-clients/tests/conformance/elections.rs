@@ -1,4 +1,4 @@
-//! Tests of the service `v3electionpb.Election`.
+//! Tests of the `v3electionpb.Election` service.
 
 use ch15_etcd_clients::proto::mvccpb::KeyValue;
 use ch15_etcd_clients::proto::v3electionpb::{

@@ -1,4 +1,4 @@
-//! Tests of the service `v3lockpb.Lock`.
+//! Tests of the `v3lockpb.Lock` service.
 
 use ch15_etcd_clients::proto::etcdserverpb::{LeaseRevokeRequest, LeaseTimeToLiveRequest};
 use ch15_etcd_clients::proto::v3lockpb::{LockRequest, UnlockRequest};
@@ -67,7 +67,7 @@ fn a_lock_passes_on_in_the_order_of_the_requests() {
             .unwrap();
         second.await.unwrap();
         assert!(!third.is_finished());
-        // The end of a lease frees its lock.
+        // Revoking a lease releases its lock.
         let request = LeaseRevokeRequest { id: leases[1] };
         api.lease().lease_revoke(request).await.unwrap();
         third.await.unwrap();

@@ -1,14 +1,14 @@
-//! What a server for etcd's clients must answer, call by call: status codes and texts included.
+//! Conformance tests for the etcd API, call by call, including status codes and error messages.
 //!
-//! The tests check this chapter's server. They also run against any other server for the same
-//! protocol. A run against etcd shows that they expect the right answers:
+//! The tests check this chapter's server by default, but can run against any server that speaks the
+//! protocol. Running them against etcd confirms that they expect the right answers:
 //!
 //! ```text
 //! ETCD_ENDPOINT=http://127.0.0.1:2379 cargo test -p ch15-etcd-clients --test conformance
 //! ```
 //!
-//! The tests modify that server: its keys, leases, alarms, users and roles. So use an empty one
-//! that nobody else needs.
+//! The tests modify that server's keys, leases, alarms, users and roles, so use an empty,
+//! disposable one.
 
 mod auth;
 mod cluster;

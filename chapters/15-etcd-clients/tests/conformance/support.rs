@@ -27,10 +27,10 @@ use tonic::{Code, Response, Status};
 /// How long a test waits for something that must happen.
 pub(crate) const TIMEOUT: Duration = Duration::from_secs(10);
 
-/// Tests that change the whole server hold this for writing, and all others for reading.
+/// Tests that change the whole server take the write lock; all others take the read lock.
 static SERVER: RwLock<()> = RwLock::new(());
 
-/// Runs a test that uses only keys of its own, at the same time as others.
+/// Runs a test that uses only its own keys, concurrently with other tests.
 pub(crate) fn shared(test: impl AsyncFnOnce(Api)) {
     let _others = SERVER.read().unwrap_or_else(PoisonError::into_inner);
     block_on(async { test(Api::connect().await).await });
@@ -140,12 +140,12 @@ impl Api {
         AuthClient::new(self.channel.clone())
     }
 
-    /// A key of this test.
+    /// Returns `name` with this test's prefix.
     pub(crate) fn key(&self, name: &str) -> Bytes {
         format!("{}{name}", self.prefix).into()
     }
 
-    /// Returns the name in a key: the reverse of [`key`](Self::key).
+    /// Strips this test's prefix from a key: the inverse of [`key`](Self::key).
     pub(crate) fn name(&self, key: &[u8]) -> String {
         let key = std::str::from_utf8(key).expect("the tests' keys are text");
         let name = key.strip_prefix(&self.prefix);
@@ -162,7 +162,7 @@ impl Api {
         }
     }
 
-    /// The end of the range of this test's keys.
+    /// The end of this test's key range.
     pub(crate) fn end(&self) -> Bytes {
         // The prefix ends with a slash, and `0` is the next character.
         format!("{}0", self.prefix.trim_end_matches('/')).into()
@@ -226,8 +226,8 @@ impl Api {
             .id
     }
 
-    /// Whether the server is etcd 3.4, which Debian 12 has. A few of its answers differ from those
-    /// of later versions.
+    /// Whether the server is etcd 3.4, which Debian 12 ships. A few of its answers differ from
+    /// those of later versions.
     pub(crate) async fn is_etcd_3_4(&self) -> bool {
         let status = self.maintenance().status(StatusRequest {}).await;
         status.unwrap().into_inner().version.starts_with("3.4.")
@@ -243,7 +243,7 @@ pub(crate) fn revision(header: Option<&ResponseHeader>) -> i64 {
     header.expect("the answer has a header").revision
 }
 
-/// Checks that the server refused a request with this code and text.
+/// Checks that the server refused a request with this code and message.
 #[track_caller]
 pub(crate) fn refused<T: Debug>(result: Result<Response<T>, Status>, code: Code, text: &str) {
     let status = result.expect_err("the server accepted the request");

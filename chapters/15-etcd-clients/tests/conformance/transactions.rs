@@ -163,7 +163,7 @@ fn comparisons_check_version_revisions_lease_and_value() {
             (TargetUnion::Lease, lease),
         ];
         for (target, is) in targets {
-            // The key's number is on the left: "greater" holds if it exceeds the given one.
+            // The stored number is the left operand: "greater" holds if it exceeds the given one.
             for (relation, given, expected) in [
                 (CompareResult::Equal, is, true),
                 (CompareResult::Equal, is + 1, false),

@@ -66,7 +66,7 @@ fn a_malformed_message_is_refused_and_the_connection_still_works() {
         client.ready().await.unwrap();
         let path = axum::http::uri::PathAndQuery::from_static("/etcdserverpb.KV/Txn");
         let codec = tonic_prost::ProstCodec::<PutRequest, PutRequest>::default();
-        // The server reads the key as a comparison, which ends in the middle of a number.
+        // The server decodes the key as a `Compare` message, which ends in a truncated varint.
         let request = Request::new(PutRequest {
             key: Bytes::from_static(&[0x08, 0xff]),
             ..PutRequest::default()

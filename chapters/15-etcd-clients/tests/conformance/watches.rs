@@ -69,7 +69,7 @@ impl Watches {
         answer
     }
 
-    /// The next `count` events, which must come in whole revisions.
+    /// Returns the next `count` events. No revision may be split across answers.
     async fn events(&mut self, count: usize) -> Vec<Event> {
         let mut events: Vec<Event> = Vec::new();
         while events.len() < count {
@@ -98,7 +98,7 @@ impl Watches {
     }
 }
 
-/// A watch of all keys of this test.
+/// Returns a request to watch all of this test's keys.
 fn all(api: &Api) -> WatchCreateRequest {
     WatchCreateRequest {
         key: api.key(""),
@@ -344,7 +344,7 @@ fn progress_is_reported_on_request_once_all_events_were_sent() {
         watches.create(all(&api)).await;
         let put = api.put("a", "").await;
         watches.events(1).await;
-        // etcd 3.4 and 3.5 drop a request for progress while a watch lags behind.
+        // etcd 3.4 and 3.5 drop a progress request while a watch lags behind.
         let progress = loop {
             watches
                 .send(RequestUnion::ProgressRequest(WatchProgressRequest {}))
