@@ -120,6 +120,7 @@ class Side {
     show(state, { isNew }, isPlaying) {
         if (isNew) {
             this.messages.clear();
+            this.logs.clear();
         }
         this.ring.show(state);
         this.messages.show(state, !isPlaying);

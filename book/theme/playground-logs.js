@@ -79,6 +79,11 @@ export class Logs {
         }
     }
 
+    /** Drops the cached rows, because another run may have different commands in its logs. */
+    clear() {
+        this.#shown.clear();
+    }
+
     /** Returns the most recent log indexes that fit in the table. */
     #window(nodes) {
         const indexes = nodes.flatMap(({ log }) => [log[0]?.index, log.at(-1)?.index])

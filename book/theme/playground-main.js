@@ -130,6 +130,7 @@ class Page {
         const hadFocus = hasFocus(this.element);
         if (isNew) {
             this.messages.clear();
+            this.logs.clear();
         }
         this.ring.show(state);
         this.messages.show(state, !isPlaying);

@@ -228,6 +228,22 @@ async function openARightLink({ playground, page, tell }) {
     }
 }
 
+/** Two runs can have logs with the same indexes and terms, but different commands. */
+async function redrawTheLogs({ playground, page, tell }) {
+    await playground.start();
+    await playground.nextLeader(() => playground.button('Step').click());
+    await playground.button('Write').click();
+    await page.reload();
+    await playground.button('Play from the start').waitFor();
+    // Change a command in the table, then reopen the same link to get logs of the same shape.
+    const commands = playground.root.locator('.logs .entry > span');
+    await commands.first().evaluate((command) => { command.textContent = 'stale'; });
+    await page.evaluate(() => { window.dispatchEvent(new HashChangeEvent('hashchange')); });
+    if (await commands.filter({ hasText: 'stale' }).count() > 0) {
+        tell("the logs still show the previous run's commands after opening a link");
+    }
+}
+
 async function keepTheAddress({ playground, page, tell }) {
     await playground.start();
     const before = page.url();
@@ -290,6 +306,7 @@ const CHECKS = [
     ['oversized link', DESK, openAHugeLink],
     ['invalid link', DESK, openAWrongLink],
     ['valid link', DESK, openARightLink],
+    ['logs of a new run', DESK, redrawTheLogs],
     ['URL', DESK, keepTheAddress],
     ['no module', DESK, missTheModule],
     ['no WebAssembly', DESK, lackWebAssembly],
