@@ -12,7 +12,7 @@ export function forNode(node) {
     const life = node.up ? ["Stop", { stop: id }] : ["Restart", { restart: id }];
     const link = node.isolated ? ["Reconnect", { reconnect: id }] : ["Isolate", { isolate: id }];
     const speed = node.slow > 0
-        ? ["Back to normal speed", { slow: id, by: 0 }]
+        ? ["Restore normal speed", { slow: id, by: 0 }]
         : ["Slow down its messages", { slow: id, by: LATE }];
     const requests = node.up ? [
         ["Write a value here", { write: { to: id } }],

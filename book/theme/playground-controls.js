@@ -86,6 +86,6 @@ const KEYS = [["P", "play, pause"], ["→", "step"], ["←", "back"], ["1–7", 
 export function keys() {
     const items = KEYS.flatMap(([key, meaning]) => [html("kbd", {}, key), ` ${meaning} `]);
     const line = html("p", { class: "keys" }, ...items);
-    set(line, "aria-label", "Keys");
+    set(line, "aria-label", "Keyboard shortcuts");
     return line;
 }

@@ -44,8 +44,8 @@ export class Engine {
             return answer;
         } catch (error) {
             console.warn(error);
-            const advice = this.#restart() ? "" : " Load this page again.";
-            return { error: `The engine has failed, which is a bug.${advice}` };
+            const advice = this.#restart() ? "" : " Reload the page.";
+            return { error: `The engine crashed. This is a bug.${advice}` };
         }
     }
 

@@ -9,7 +9,7 @@ const NAMES = 40;
 const STATES = {
     committed: "committed",
     stored: "stored, not known to be committed",
-    writing: "not yet on the disk",
+    writing: "not yet on disk",
 };
 
 function stateOf(entry, node) {
@@ -130,8 +130,8 @@ export function legend() {
             "p",
             {},
             "Entries: ",
-            item("writing", "not yet on the disk"),
-            item("stored", "on the disk"),
+            item("writing", "not yet on disk"),
+            item("stored", "on disk"),
             item("committed", "committed"),
         ),
         html(

@@ -76,7 +76,7 @@ class Page {
         this.logs = new Logs();
         this.words = new Words();
         this.notice = html("p", { class: "notice", role: "alert" });
-        this.requests = html("ul", { class: "requests", "aria-label": "Requests of clients" });
+        this.requests = html("ul", { class: "requests", "aria-label": "Client requests" });
         this.controls = new Controls(this.#buttons(close), isSmall);
         this.stage.append(this.controls.clock);
         this.replay = html("button", { type: "button", class: "replay", hidden: "" }, "Play from the start");
@@ -217,7 +217,7 @@ class Page {
             this.controls.copied("Copied");
         } catch {
             // The clipboard API is available only in secure contexts.
-            this.#tell(`Copy this address: ${this.#address()}`);
+            this.#tell(`Copy this link: ${this.#address()}`);
         }
     }
 

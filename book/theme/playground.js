@@ -28,7 +28,7 @@
 
         async function start(shared) {
             button.disabled = true;
-            button.textContent = "Loading …";
+            button.textContent = "Loading…";
             problem.textContent = "";
             const folder = new URL(path_to_root + files, document.baseURI);
             try {
@@ -38,7 +38,7 @@
                 console.warn(error);
                 // Browsers may cache a failed import until the page is reloaded.
                 problem.textContent = "The playground could not be loaded. "
-                    + "Check your connection, then load this page again.";
+                    + "Check your connection, then reload the page.";
             }
             button.disabled = false;
             button.textContent = name;

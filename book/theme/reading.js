@@ -30,7 +30,7 @@
             arrow.setAttribute("aria-expanded", String(entry.classList.contains("expanded")));
         };
         arrow.setAttribute("role", "button");
-        arrow.setAttribute("aria-label", `Pages of "${arrow.previousSibling.textContent.trim()}"`);
+        arrow.setAttribute("aria-label", `Pages in "${arrow.previousSibling.textContent.trim()}"`);
         arrow.tabIndex = 0;
         tell();
         arrow.addEventListener("click", tell);

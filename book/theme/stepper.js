@@ -67,7 +67,7 @@
         function tell(number) {
             says.textContent = number
                 ? `${number} of ${last}: ${titleOf(number)}`
-                : `All ${last} steps are shown. Step through them, or point at one.`;
+                : `All ${last} steps are shown. Step through them, or hover over one.`;
         }
 
         function show() {
@@ -209,7 +209,7 @@
 
         sheet.tabIndex = 0;
         sheet.role = "group";
-        sheet.ariaLabel = "Diagram. The left and right arrow keys step.";
+        sheet.ariaLabel = "Diagram. Use the left and right arrow keys to step through it.";
         slider.max = last;
         sheet.after(bar);
         show();

@@ -164,7 +164,7 @@ async function surviveAPanic({ playground, page, tell }) {
     await playground.stopNodeOne();
     await page.evaluate(() => { window.panics = true; });
     await playground.button('Step').click();
-    await playground.notice.filter({ hasText: 'The engine has failed' }).waitFor();
+    await playground.notice.filter({ hasText: 'The engine crashed' }).waitFor();
     await playground.button('Step').click();
     if (await playground.notice.textContent() !== '') {
         tell('the engine does not recover from the panic');
