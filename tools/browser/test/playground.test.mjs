@@ -22,8 +22,10 @@ after(async () => {
 const PLANTED = [
     ['a menu that does nothing', 'playground-choices.js', '{ stop: id }', '{ reconnect: id }',
         'stop the leader', 'is still the leader after it was stopped'],
-    ['arrow keys that do nothing', 'playground-main.js', 'ArrowRight:', 'ArrowNowhere:',
-        'keyboard only', ''],
+    // The key must stay bound. Otherwise mdBook changes pages, and the finding depends on timing.
+    ['arrow keys that do nothing', 'playground-main.js',
+        'ArrowRight: () => player.step()', 'ArrowRight: () => {}',
+        'keyboard only', 'there is no leader after'],
     ['messages that are animated despite reduced motion', 'playground-player.js',
         '"(prefers-reduced-motion: reduce)"', '"(width < 0px)"',
         'reduced motion', 'messages are animated'],
