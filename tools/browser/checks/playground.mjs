@@ -128,9 +128,14 @@ async function keepTheFocus({ playground, page, tell }) {
     for (let count = 0; count < MOST_STEPS && await message.count() === 0; count += 1) {
         await playground.button('Step').click();
     }
+    const isOnMessage = () => page.evaluate(() => document.activeElement.matches('.message'));
     await page.keyboard.press('m');
+    if (!await isOnMessage()) {
+        tell('pressing "m" does not focus a message');
+        return;
+    }
     for (let count = 0; count < MOST_STEPS && await hasFocus(); count += 1) {
-        if (!await page.evaluate(() => document.activeElement.matches('.message'))) {
+        if (!await isOnMessage()) {
             return;
         }
         await page.keyboard.press('ArrowRight');
