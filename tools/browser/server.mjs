@@ -29,11 +29,15 @@ function fileFor(folder, prefix, path) {
     }
     const inside = normalize(`/${path.slice(prefix.length)}`).split('/').join(sep);
     let file = join(folder, inside);
-    const is = (kind) => statSync(file, { throwIfNoEntry: false })?.[kind]() ?? false;
-    if (is('isDirectory')) {
-        file = join(file, 'index.html');
+    try {
+        if (statSync(file).isDirectory()) {
+            file = join(file, 'index.html');
+        }
+        return statSync(file).isFile() ? file : null;
+    } catch {
+        // The file is missing, or its name is invalid: too long, or with a null byte.
+        return null;
     }
-    return is('isFile') ? file : null;
 }
 
 function pathOf(url) {
