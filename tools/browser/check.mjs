@@ -78,7 +78,8 @@ async function main() {
             + `diagrams, in ${seconds} s. Largest initial load, excluding fonts: `
             + `${kib(largest.bytes)} of ${kib(MOST_BYTES)} (${largest.name}).`,
         );
-        console.log(findings.count === 0 ? 'No findings.' : `${findings.count} findings.`);
+        const noun = findings.count === 1 ? 'finding' : 'findings';
+        console.log(findings.count === 0 ? 'No findings.' : `${findings.count} ${noun}.`);
         return findings.count === 0 ? 0 : 1;
     } finally {
         await browser.close();
