@@ -6,7 +6,7 @@ use raft_kernel::{MemoryStorage, RawNode, Ready};
 
 type Raft = RawNode<MemoryStorage>;
 
-/// The steps of the chapter's loop, so that a test can leave one out.
+/// One step of the chapter's loop. The steps are separate so that a test can leave one out.
 fn persist_entries(ready: &Ready, storage: &MemoryStorage) -> Result<()> {
     Ok(storage.append(&ready.append.entries)?)
 }

@@ -15,7 +15,7 @@ struct Election {
     entries: u64,
 }
 
-/// Whether a prediction is too high or too low. The student has to find the right number.
+/// Says whether a prediction is too high or too low, without giving away the answer.
 fn off<T: PartialOrd + Copy>(predicted: T, seen: T) -> &'static str {
     if predicted > seen {
         "too many"

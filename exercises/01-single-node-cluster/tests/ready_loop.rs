@@ -1,4 +1,4 @@
-//! Tests what a loop stores, in which order, and that it always ends.
+//! Tests what a loop stores, in what order, and that it always terminates.
 
 use std::sync::{Arc, Mutex, PoisonError};
 
@@ -136,7 +136,7 @@ fn a_committed_configuration_change_takes_effect() {
 
 #[test]
 fn lead_gives_up_on_a_node_that_can_never_lead() {
-    // It was not bootstrapped and has not joined a cluster, so it has no vote.
+    // The node was not bootstrapped and has not joined a cluster, so it has no vote.
     let storage = MemoryStorage::new();
     let raft = RawNode::new(&config(1), storage.clone());
     let outcome = lead(&mut raft.expect("a new node"), &storage, MAX_TICKS);

@@ -19,8 +19,8 @@ fn bank() -> Bank {
     bank
 }
 
-/// The balance of every account. The tests use this to compare banks, because they cannot trust the
-/// student's `==`.
+/// The balance of every account. The tests compare these because they cannot trust the student's
+/// `==` on banks.
 fn balances(bank: &Bank) -> Vec<u64> {
     (0..=255).map(|account| bank.balance(account)).collect()
 }

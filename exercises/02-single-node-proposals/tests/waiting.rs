@@ -20,8 +20,8 @@ fn command(term: u64, index: u64) -> Entry {
     entry(term, index, Payload::Command(vec![1].into()))
 }
 
-/// Returns the answered tickets, and whether the answer is `Applied`. The tests use this to compare
-/// answers, because they cannot trust the student's `==`.
+/// Returns each answered ticket and whether its answer is `Applied`. The tests compare these
+/// because they cannot trust the student's `==` on answers.
 fn plain(told: &[(Ticket, Fate)]) -> Vec<(u64, bool)> {
     let plain = told.iter().map(|(ticket, fate)| match fate {
         Applied => (ticket.0, true),

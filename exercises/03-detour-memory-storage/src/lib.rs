@@ -1,8 +1,9 @@
 //! Exercises for chapter 3. `cargo exercise check 03` tells you where to begin.
 //!
-//! Each module is a task. Its doc comment says what to do, and `tests` checks its claims.
+//! Each module is a task. Its doc comment says what to do, and the tests in `tests/` check your
+//! answer.
 
-// A starter has arguments and imports that only the answer uses.
+// The starter code has parameters and imports that are unused until you fill it in.
 #![allow(unused_imports, unused_variables)]
 
 pub mod answers;

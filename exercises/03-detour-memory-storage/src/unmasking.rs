@@ -1,11 +1,11 @@
 //! Break: four wrong storages.
 //!
-//! Each of them behaves like `MemoryStorage`, with one exception that rarely shows. For each, find
-//! a few operations that expose it.
+//! Each of them behaves like `MemoryStorage`, except for one bug that rarely shows up. For each,
+//! find a few operations that expose it.
 //!
-//! The tests run your operations on two new storages, the right one and the wrong one, and compare
-//! only the results. An operation that changes the storage returns "done" or an error, so you need
-//! a read to see its effect. These operations read:
+//! The tests run your operations on two fresh storages, one correct and one buggy, and compare only
+//! the results. An operation that changes the storage returns "done" or an error, so you need a
+//! read to see its effect. The read operations are:
 //!
 //! - `Operation::Term(4)`
 //! - `Operation::Entries { range: 4..7, max_bytes: u64::MAX }`
@@ -36,7 +36,7 @@ pub fn keeps_no_term() -> Vec<Operation> {
     todo!("keeps_no_term: make it remove entries, then read which term?")
 }
 
-/// This storage never exceeds a limit: if not even one entry fits, it returns none.
+/// This storage never exceeds a limit: if the first entry does not fit, it returns no entries.
 pub fn takes_a_limit_at_its_word() -> Vec<Operation> {
     todo!("takes_a_limit_at_its_word: read which entries, and with which limit?")
 }

@@ -1,4 +1,4 @@
-//! Compares the student's log with `MemoryStorage`, for three logs. Then an engine runs on it.
+//! Compares the student's log with `MemoryStorage` in three states, then runs an engine on it.
 
 use std::ops::Range;
 
@@ -44,7 +44,7 @@ fn subjects() -> [Subject; 3] {
     })
 }
 
-/// From before the start to after the end of each log.
+/// Indexes that extend past both ends of each log.
 const INDEXES: Range<Index> = 0..9;
 
 #[test]
@@ -196,7 +196,7 @@ fn settle<S: Storage>(raft: &mut RawNode<S>, storage: &MemoryStorage) -> Fallibl
 
 type Fallible<T> = Result<T, Box<dyn std::error::Error>>;
 
-/// The storage of a single node that was the leader and stored ten commands.
+/// The storage of a single node that became the leader and stored ten commands.
 fn left_behind() -> Fallible<MemoryStorage> {
     let storage = MemoryStorage::new();
     let mut raft = RawNode::new(&Config::new(1), storage.clone())?;
@@ -211,8 +211,8 @@ fn left_behind() -> Fallible<MemoryStorage> {
     Ok(storage)
 }
 
-/// Restarts the node with the student's log. It sends its entries to a new node, one in each
-/// message. Returns the last indexes of the two logs.
+/// Restarts the node with the student's log. It sends its entries to a new node, one per message.
+/// Returns the last indexes of the two logs.
 fn bring_up_to_date() -> Fallible<(Index, Index)> {
     let (here, there) = (left_behind()?, MemoryStorage::new());
     let config = Config {

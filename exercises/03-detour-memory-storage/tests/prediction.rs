@@ -4,7 +4,7 @@ use ch03_detour_memory_storage::{Answer, Operation, State, case};
 use ex03_detour_memory_storage::prediction::predict;
 use raft_kernel::{Entry, MemoryStorage, Payload, Storage as _};
 
-/// The chapter's log after the first `steps` of the four steps.
+/// The chapter's log after the first `steps` operations of the exercise.
 fn after(steps: usize) -> MemoryStorage {
     let append = |index, term| {
         let payload = Payload::Command(vec![7].into());

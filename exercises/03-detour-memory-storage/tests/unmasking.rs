@@ -1,11 +1,11 @@
-//! Runs the same operations on the right storage and on a wrong one. Only the results are compared,
-//! because an engine sees nothing else of a storage.
+//! Runs the same operations on a correct storage and a buggy one. Only the results are compared,
+//! because they are all that an engine can observe.
 
 use ch03_detour_memory_storage::{Answer, Operation, State};
 use ex03_detour_memory_storage::unmasking;
 use raft_kernel::{ConfState, Entry, MemoryResult, MemoryStorage, Snapshot, Storage as _};
 
-/// A storage that runs an operation in its own way.
+/// A buggy storage, modelled as a function that runs one operation.
 type Wrong = fn(&mut MemoryStorage, &Operation) -> MemoryResult<Answer>;
 
 fn entries(storage: &MemoryStorage) -> MemoryResult<Vec<Entry>> {
@@ -69,7 +69,7 @@ fn skips_too_little(storage: &mut MemoryStorage, operation: &Operation) -> Memor
     Ok(Answer::Done)
 }
 
-/// Checks that the operations have different results.
+/// Checks that at least one operation returns different results on the two storages.
 fn assert_exposed(wrong: Wrong, operations: &[Operation], advice: &str) {
     let (right, mut masked) = (MemoryStorage::new(), MemoryStorage::new());
     let mut told = Vec::new();

@@ -1,11 +1,11 @@
 //! Write: a node that owns its three parts.
 //!
-//! The chapter's `Node` has one kind of state machine, and no other node to send messages to. Yours
-//! works with any state machine, and sends messages. Write `start` and `turn`. Everything else is
-//! given.
+//! The chapter's `Node` supports only one kind of state machine, and has no peers to send messages
+//! to. Yours works with any state machine, and sends messages. Write `start` and `turn`. Everything
+//! else is given.
 //!
-//! `turn` has four steps, and their order matters: *persist, send, apply, advance*. The tests check
-//! the storage whenever the node sends a message or applies a command.
+//! `turn` has four steps, and their order matters: *persist, send, apply, advance*. The tests
+//! inspect the storage whenever the node sends a message or applies a command.
 //!
 //! `ch01_single_node_cluster::start(seed)?` returns an engine and its storage. A `Ready` has
 //! `ready.append.entries`, `ready.append.hard_state`, `ready.take_messages()` and

@@ -1,11 +1,11 @@
 //! Break: damage a node through a loophole.
 //!
-//! The fields of the chapter's `Node` are private, so that no other code changes them. One loophole
-//! remains: `node.storage()` returns the storage, and any code that has a `MemoryStorage` can write
-//! to it. Use this loophole to cause three kinds of damage.
+//! The fields of the chapter's `Node` are private, so that no other code can change them. One
+//! loophole remains: `node.storage()` returns the storage, and any code that has a `MemoryStorage`
+//! can write to it. Use this loophole to cause three kinds of damage.
 //!
-//! You get the leader of term 2. Its log is the one in the page's output: 10, 20 and 30 are entries
-//! 3, 4 and 5.
+//! The node is the leader in term 2. Its log is the one in the chapter's output: 10, 20 and 30 are
+//! entries 3, 4 and 5.
 //!
 //! You need `storage.hard_state()`, `storage.set_hard_state(…)`, `storage.append(&entries)?` and
 //! `stored_entries(storage)?`, which returns all entries. `Payload::Command(vec![99].into())` is

@@ -1,5 +1,5 @@
-//! Watches a node from two sides: as the receiver of its messages, and as its state machine. Both
-//! check the storage at the moment when they are called.
+//! Observes a node from two sides: as the receiver of its messages, and as its state machine. Both
+//! inspect the storage when they are called.
 
 use std::cell::RefCell;
 use std::rc::Rc;
@@ -20,7 +20,7 @@ struct Seen {
     index: Index,
     /// The commit index in the storage.
     stored: Index,
-    /// The commit index that the other node has been told.
+    /// The highest commit index sent to the other node.
     told: Index,
 }
 
@@ -33,7 +33,7 @@ struct Scene {
 }
 
 impl Scene {
-    /// The other node: it accepts and acknowledges every entry.
+    /// Simulates the other node, which accepts and acknowledges every entry.
     fn take(&mut self, message: &Message) -> Option<Message> {
         let MessageBody::AppendEntries {
             prev_index,
@@ -70,7 +70,7 @@ impl Machine for Watcher {
         let stored = scene.storage.hard_state().commit;
         let seen = Seen {
             command: command[0],
-            // The commands are proposed one at a time.
+            // Commands are proposed one at a time, so this one is the last entry.
             index: last,
             stored,
             told: scene.told,
@@ -100,7 +100,7 @@ fn settle<M: Machine>(node: &mut Node<M>, scene: &RefCell<Scene>) -> Result<()> 
     )
 }
 
-/// A leader, which sends everything to another node.
+/// Starts a leader that replicates its log to one learner.
 fn leader<M: Machine>(machine: M, scene: &RefCell<Scene>) -> Node<M> {
     let mut node = Node::start(1, machine).expect("a new node");
     scene.borrow_mut().storage = node.storage().clone();

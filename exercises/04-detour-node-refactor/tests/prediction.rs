@@ -1,11 +1,11 @@
-//! Compares the predictions with two nodes of chapter 2 whose parts are mixed up once.
+//! Compares the predictions with two nodes from chapter 2 whose parts are mixed up once.
 
 use ch01_single_node_cluster::{Result, config, start};
 use ch02_single_node_proposals::{CommandList, propose, turn};
 use ex04_detour_node_refactor::prediction::predict;
 use raft_kernel::{MemoryStorage, RawNode, Role};
 
-/// The three values of a node.
+/// The three parts of a node.
 struct Parts {
     raft: RawNode<MemoryStorage>,
     storage: MemoryStorage,
@@ -42,7 +42,7 @@ impl Parts {
     }
 }
 
-/// Does the five steps.
+/// Runs the five steps of the exercise.
 fn mix_up(a: &mut Parts, b: &mut Parts) -> Result<()> {
     propose(&mut a.raft, 10)?;
     propose(&mut b.raft, 20)?;

@@ -1,4 +1,4 @@
-//! Damages a node of the chapter. Then the node continues, or restarts from its storage.
+//! Damages the chapter's node, then lets it continue or restarts it from its storage.
 
 use ch01_single_node_cluster::{NODE, Result, config};
 use ch02_single_node_proposals::{CommandList, turn};

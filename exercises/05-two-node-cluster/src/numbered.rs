@@ -1,24 +1,24 @@
 //! Extend: commands that may arrive twice.
 //!
-//! After `Unknown`, a client cannot know whether its command was applied. Asking again could apply
-//! it twice, unless the state machine recognizes the command. So clients number their commands. A
+//! After `Unknown`, a client cannot know whether its command was applied. Retrying could apply it
+//! twice, unless the state machine recognizes the command. So clients number their commands. A
 //! command has three bytes, `[client, number, amount]`, and adds the amount to a total.
 //!
 //! Each client follows three rules:
 //!
 //! - It numbers its commands 1, 2, 3 and so on. The same number means the same command.
 //! - It waits for the answer to a command before it sends the next one.
-//! - After that it never sends an older number again, but a copy that it sent earlier may still
-//!   arrive late.
+//! - It never resends an older command, but a copy that it sent earlier may still arrive late.
 //!
-//! Write the state machine. It must apply each command once, no matter how often it arrives.
+//! Write the state machine. It must apply each command exactly once, no matter how often it
+//! arrives.
 
-/// Adds up the amounts of all commands, each once.
+/// Adds up the amounts of all commands, counting each command once.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Total {
     /// The sum of all amounts.
     pub total: u64,
-    // What do you have to remember about each client?
+    // What do you need to remember about each client?
 }
 
 impl Total {

@@ -1,4 +1,4 @@
-//! Tests the client with fixed answers, and with the answers of a real cluster.
+//! Tests the client against scripted answers and against a real cluster.
 
 use ch01_single_node_cluster::Result;
 use ch05_two_node_cluster::by_hand::ByHand;
@@ -7,7 +7,7 @@ use ex05_two_node_cluster::client::Conclusion::{Done, NotDone, Unclear};
 use ex05_two_node_cluster::client::{Conclusion, insist};
 use raft_kernel::{Change, ConfChange, DropReason, NodeId};
 
-/// The maximum number of times that the client may ask.
+/// The maximum number of attempts that the client may make.
 const TRIES: usize = 10;
 /// The outcome if the command has been applied.
 const DONE: Outcome = Outcome::Applied { index: 7 };
@@ -99,7 +99,7 @@ fn a_client_that_gives_up_knows_that_nothing_was_done() {
     );
 }
 
-/// Three voters, of which node 1 is the leader.
+/// Three voters, with node 1 as the leader.
 fn three_nodes() -> Result<ByHand<Node>> {
     let mut cluster = ByHand::default();
     cluster.add(Node::found(1, 1)?);
@@ -127,9 +127,9 @@ fn elect(cluster: &mut ByHand<Node>) -> Result<()> {
     Ok(())
 }
 
-/// Node 1 accepts command 40 and sends it to the others. Then it crashes, or can no longer be
-/// reached. The others elect a new leader and answer normally. Returns the client's conclusion and
-/// the commands that were applied.
+/// Node 1 accepts command 40 and sends it to the others. Then it crashes, or becomes unreachable.
+/// The others elect a new leader and answer normally. Returns the client's conclusion and the
+/// commands that were applied.
 fn leader_is_lost(has_crashed: bool) -> Result<(Conclusion, Vec<u8>)> {
     let mut cluster = three_nodes()?;
     let (mut unheard, mut last_words) = (None, None);

@@ -1,4 +1,4 @@
-//! Tests the state machine alone, and then with a node that crashes before it can answer.
+//! Tests the state machine on its own, and then on a node that crashes before it can answer.
 
 use std::time::Duration;
 
@@ -98,7 +98,7 @@ fn lead(raft: &mut RawNode<MemoryStorage>, storage: &MemoryStorage) -> Result<()
     Ok(())
 }
 
-/// A node accepts a command, stores it and crashes. The client gets `Unknown`, and asks again when
+/// A node accepts a command, stores it and crashes. The client gets `Unknown`, and retries after
 /// the node has restarted. Returns the second answer and the total.
 fn asked_twice(command: [u8; 3]) -> Result<(Outcome, u64)> {
     let propose = |raft: &mut RawNode<MemoryStorage>, proposals: &mut Proposals| {

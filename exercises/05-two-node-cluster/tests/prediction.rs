@@ -27,7 +27,7 @@ fn answer(ticket: &Ticket) -> Answer {
     }
 }
 
-/// Node 1, which is the leader, and node 2, which has joined its cluster.
+/// A cluster of two: node 1 is the leader, and node 2 has joined it.
 fn two_nodes() -> Result<ByHand<Node>> {
     let mut cluster = ByHand::default();
     cluster.add(Node::found(1, 1)?);

@@ -1,4 +1,4 @@
-//! Runs three nodes that compact their logs as the student's function says.
+//! Runs three nodes that compact their logs up to the index that the student's function returns.
 
 use ch01_single_node_cluster::Result;
 use ch02_single_node_proposals::CommandList;
@@ -17,7 +17,7 @@ struct Scene {
     nodes: ByHand<Node<CommandList>>,
     ids: Vec<NodeId>,
     limit: u64,
-    /// The number of snapshots that all nodes together have sent.
+    /// The total number of snapshots sent by all nodes.
     snapshots: usize,
 }
 
@@ -40,7 +40,7 @@ impl Scene {
         Ok(scene)
     }
 
-    /// Delivers all messages that get through, until there are none left. The others are lost.
+    /// Delivers messages until none are left, dropping those that `gets_through` rejects.
     fn settle(&mut self, gets_through: impl Fn(&Message) -> bool) -> Result<()> {
         while let Some(message) = self.next()? {
             if gets_through(&message) {
@@ -109,7 +109,7 @@ impl Scene {
     }
 }
 
-/// Returns the value, or fails with the error.
+/// Returns the value, or panics with the error message.
 #[track_caller]
 fn told<T>(outcome: Result<T>) -> T {
     outcome.unwrap_or_else(|error| panic!("{error}"))

@@ -28,7 +28,8 @@ fn two_nodes() -> Result<Nodes> {
     Ok(nodes)
 }
 
-/// Ticks one node until it is the leader. Its first messages as the leader are in transit.
+/// Ticks one node until it is the leader. On return, its first messages as the leader are still in
+/// transit.
 fn lead(nodes: &mut Nodes, id: NodeId) -> Result<()> {
     for _ in 0..ENOUGH {
         nodes.tick(id)?;
@@ -74,15 +75,15 @@ fn newcomer(nodes: &mut Nodes, leader: NodeId, given: &Snapshot) -> Result<Node<
     nodes.remove(3).ok_or_else(|| "node 3 was added".into())
 }
 
-/// Returns a new node that has received a snapshot of node 1. When the snapshot was taken, node 1
-/// had applied every entry.
+/// Returns a new node that has received a snapshot of node 1, taken when node 1 had applied every
+/// entry.
 fn newcomer_in_calm_times() -> Result<Node<CommandList>> {
     let mut nodes = two_nodes()?;
     let given = taken(&mut nodes, 1)?;
     newcomer(&mut nodes, 1, &given)
 }
 
-/// Returns the value, or fails with the error.
+/// Returns the value, or panics with the error message.
 #[track_caller]
 fn told<T>(outcome: Result<T>) -> T {
     outcome.unwrap_or_else(|error| panic!("{error}"))
@@ -118,7 +119,7 @@ fn a_command_that_is_not_applied_yet_is_not_lost() {
     let newcomer = told((|| {
         let mut nodes = two_nodes()?;
         drop(nodes.propose(1, Proposal::Command(30))?);
-        // Deliver the messages up to the one that commits 30. The loop has not turned after that.
+        // Stop right after the message that commits 30, before the loop can apply it.
         while nodes.node(1).status().hard_state.commit < 6 {
             let message = nodes.next_message()?.ok_or("nobody answers")?;
             nodes.deliver(message)?;

@@ -1,8 +1,8 @@
 //! Extend: apply each command once.
 //!
-//! A client that gets `Unknown` has a problem. If it asks again, its command may be applied twice.
-//! If it does not, the command may never be applied. `Once<M>` solves this. It is a state machine
-//! that wraps any other one. Each command comes with its client's id and a number:
+//! A client that gets `Unknown` has a problem. If it retries, its command may be applied twice. If
+//! it does not, the command may never be applied. `Once<M>` solves this. It is a state machine that
+//! wraps any other one. Each command comes with its client's id and a number:
 //!
 //! - A client numbers its commands 1, 2, 3 and so on.
 //! - It retries a command with the same number until it knows that the command has been applied.
@@ -33,7 +33,7 @@ pub struct Request<C> {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Once<M> {
     machine: M,
-    // What do you have to remember?
+    // What do you need to remember?
 }
 
 impl<M> Once<M> {
@@ -83,7 +83,7 @@ fn take<E>(bytes: &mut &[u8]) -> Result<u64, Unreadable<E>> {
     Ok(u64::from_le_bytes(*number))
 }
 
-/// The bytes are not a request or a snapshot.
+/// The bytes are not a valid request or snapshot.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Unreadable<E> {
     /// The input is truncated.

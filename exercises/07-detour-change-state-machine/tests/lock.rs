@@ -1,4 +1,4 @@
-//! Tests the student's lock alone, and on the chapter's nodes.
+//! Tests the student's lock on its own and on the chapter's nodes.
 
 use std::panic::{catch_unwind, resume_unwind};
 
@@ -12,13 +12,13 @@ use raft_kernel::{NodeId, Role};
 
 const SEED: u64 = 1;
 
-/// The fields of a lock. The tests use this to compare locks, because they cannot trust the
-/// student's `==`.
+/// The fields of a lock. The tests compare these because they cannot trust the student's `==` on
+/// locks.
 fn fields(lock: &Lock) -> [u64; 3] {
     [lock.holder, lock.until, lock.number]
 }
 
-/// A lock after these requests, each with a client and the time on its clock.
+/// The lock after these requests. Each request is a client id and the time on that client's clock.
 fn after(questions: &[(u64, u64)]) -> Lock {
     let mut lock = Lock::default();
     for (client, now) in questions {

@@ -23,7 +23,7 @@ fn request(client: u64, number: u64, command: u64) -> Request<u64> {
     }
 }
 
-/// Applies these requests, each with a client, a number and an amount.
+/// Applies these requests. Each is a client id, a command number and an amount.
 fn apply(machine: &mut Machine, requests: &[(u64, u64, u64)]) {
     for (client, number, command) in requests {
         let bytes = Machine::encode(&request(*client, *number, *command));
@@ -111,7 +111,7 @@ fn a_snapshot_forgets_no_client() {
 }
 
 /// Node 1 is the leader. It sends the command to the others and stops before it can answer. The
-/// client asks again.
+/// client retries.
 #[test]
 fn a_client_without_an_answer_can_ask_again() {
     let story = || -> Result<(Option<Outcome>, [u64; 2])> {

@@ -24,7 +24,7 @@ fn logs(nodes: &mut Nodes) -> Result<Logs> {
     Ok([held(1)?, held(2)?])
 }
 
-/// The logs after six numbers, one by one, and after four more at once.
+/// The logs after six numbers are proposed one by one, and after four more are proposed at once.
 fn watch() -> [Logs; 2] {
     let story = || -> Result<[Logs; 2]> {
         let mut nodes = Nodes::default();

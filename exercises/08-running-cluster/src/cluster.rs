@@ -11,7 +11,7 @@ use ch08_running_cluster::{NODES, Simulated};
 use raft_kernel::{HardState, Message, NodeId, Role, Term};
 
 const SEED: u64 = 1;
-/// The number of entries after which a node compacts its log. It is never reached here.
+/// The compaction interval, in entries. It is high enough that no node compacts its log here.
 const PACE: u64 = 1_000_000;
 /// The maximum number of steps. Exceeding it indicates an infinite loop.
 const MAX_STEPS: usize = 10_000;
@@ -52,15 +52,14 @@ impl Cluster {
         Ok(cluster)
     }
 
-    /// Lets one tick pass for this node only.
+    /// Advances only this node's clock by one tick.
     pub fn tick(&mut self, id: NodeId) -> Result<()> {
         check_id(id)?;
         self.nodes.tick(id)?;
         self.turn()
     }
 
-    /// Delivers all messages in transit from one node to another. The responses are in transit
-    /// after that.
+    /// Delivers all messages in transit from one node to another. The responses remain in transit.
     pub fn deliver(&mut self, from: NodeId, to: NodeId) -> Result<()> {
         check_id(from).and_then(|()| check_id(to))?;
         let is_meant = |message: &mut Message| (message.from, message.to) == (from, to);
@@ -88,7 +87,7 @@ impl Cluster {
         self.turn()
     }
 
-    /// A client asks a node to add a number.
+    /// Proposes `number` to a node, as a client would.
     pub fn propose(&mut self, id: NodeId, number: u64) -> Result<()> {
         check_id(id)?;
         let ticket = self.nodes.propose(id, Proposal::Command(number))?;
@@ -102,12 +101,12 @@ impl Cluster {
         (status.soft_state.role == Role::Leader).then_some(status.hard_state.term)
     }
 
-    /// The state of all nodes, one line for each.
+    /// The state of all nodes, one line per node.
     pub fn states(&mut self) -> String {
         NODES.map(|id| self.nodes.node(id).to_string()).join("\n")
     }
 
-    /// All proposed numbers, each with its node and the client's answer.
+    /// Every proposed number, with the node that it was proposed to and the outcome, if any.
     pub fn answers(&self) -> impl Iterator<Item = (NodeId, u64, Option<Outcome>)> {
         let told = |(id, number, ticket): &(NodeId, u64, Ticket)| (*id, *number, ticket.outcome());
         self.proposed.iter().map(told)

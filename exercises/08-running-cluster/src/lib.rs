@@ -1,9 +1,9 @@
 //! Exercises for chapter 8. `cargo exercise check 08` tells you where to begin.
 //!
-//! Each module except `cluster` is a task. Its doc comment says what to do, and `tests` checks its
-//! claims.
+//! Each module except `cluster` is a task. Its doc comment says what to do, and the tests in
+//! `tests/` check your answer.
 
-// A starter has arguments and imports that only the answer uses.
+// The starter code has parameters and imports that are unused until you fill it in.
 #![allow(unused_imports, unused_variables, clippy::unnecessary_wraps)]
 
 pub mod cluster;

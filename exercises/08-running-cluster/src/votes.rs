@@ -1,25 +1,25 @@
 //! Write: a witness of votes.
 //!
 //! At most one leader is elected in a term, because each node votes for at most one candidate in a
-//! term. Write a witness that checks this from outside. A `Witness` cannot look into a node, and
-//! does not know when one restarts. It sees each message in the order in which it is sent. It
-//! returns an error as soon as a node has voted for two candidates in one term.
+//! term. Write a witness that checks this from outside. A `Witness` cannot see a node's internal
+//! state, and does not know when it restarts. It sees all messages in the order in which they are
+//! sent. It returns an error as soon as a node has voted for two candidates in one term.
 //!
 //! A message has `message.from`, `message.to`, `message.term` and `message.body`. With
 //! `MessageBody::RequestVote { .. }` a candidate asks for a vote in that term. With
 //! `MessageBody::RequestVoteResponse(outcome)` a voter responds, and it grants the vote if the
 //! outcome is `VoteOutcome::Granted`. There are also pre-votes: `RequestPreVote` and
 //! `RequestPreVoteResponse`. With these, a node finds out whether it could win an election. They
-//! promise nothing.
+//! are not binding.
 
 use std::collections::BTreeMap;
 
 use raft_kernel::{Message, MessageBody, NodeId, Term, VoteOutcome};
 
-/// Sees the messages between nodes, and checks their votes.
+/// Observes the messages between nodes and checks their votes.
 #[derive(Debug, Default)]
 pub struct Witness {
-    // What do you have to remember about each vote?
+    // What do you need to remember about each vote?
 }
 
 impl Witness {

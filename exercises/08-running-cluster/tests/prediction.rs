@@ -25,7 +25,7 @@ fn is_same(predicted: Fate, seen: Fate) -> bool {
     discriminant(&predicted) == discriminant(&seen)
 }
 
-/// Delivers messages until there are none left. Messages over a link that is cut are lost.
+/// Delivers messages until there are none left. Messages on a cut link are dropped.
 fn settle(nodes: &mut Nodes, cut: Option<Cut>) -> Result<()> {
     while let Some(message) = nodes.next_message()? {
         if !cut.is_some_and(|cut| cut.parts(message.from, message.to)) {

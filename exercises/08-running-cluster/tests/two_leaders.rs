@@ -37,7 +37,7 @@ fn lie(cluster: &Cluster) -> Option<Index> {
     applied.iter().find(is_lie).map(|(index, _)| *index)
 }
 
-/// The final state, which every failure shows.
+/// Describes the final state of the cluster, for use in failure messages.
 fn how_it_ended(cluster: &mut Cluster, outcome: &Result<()>) -> String {
     let states = cluster.states();
     match outcome {
@@ -96,8 +96,8 @@ fn two_clients_learn_of_the_same_entry() {
     );
 }
 
-/// This cluster differs from that of the other tests in only one thing: its nodes keep their vote.
-/// If the student's steps return an error here, they did no damage.
+/// The only difference from the other tests is that these nodes keep their vote. The student's
+/// steps may return an error here; that does not count as a safety violation.
 #[test]
 fn nodes_that_keep_their_vote_survive_the_same_steps() {
     let mut cluster = Cluster::new(Vote::Kept).expect("three nodes");

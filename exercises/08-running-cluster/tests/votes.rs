@@ -47,7 +47,7 @@ fn message(term: Term, from: NodeId, to: NodeId, body: MessageBody) -> Message {
 
 /// The first violation that a witness reports.
 struct Complaint {
-    /// The number of the message, counted from 1, or 0 if there is no violation.
+    /// The position of the offending message, counting from 1, or 0 if there is no violation.
     number: usize,
     words: String,
 }
@@ -142,7 +142,7 @@ thread_local! {
     static WITNESS: RefCell<(Witness, Option<String>)> = RefCell::default();
 }
 
-/// A node of chapter 7 whose messages the witness sees. If `FORGETS`, it loses its vote when it
+/// A node from chapter 7 whose messages the witness sees. If `FORGETS`, it loses its vote when it
 /// stops.
 struct Heard<const FORGETS: bool>(Paced<Sum>);
 

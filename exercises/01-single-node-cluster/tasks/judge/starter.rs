@@ -8,7 +8,7 @@
 //! `start(1)?` creates a node and its storage. `raft.tick()`, `raft.propose(b"a".to_vec())` and
 //! `raft.propose_conf_change(…)` create work for the loop. `raft.status()`, `storage.hard_state()`
 //! and `stored_entries(&storage)` (from the chapter's module `story`) show the results. A broken
-//! loop may return an error or never elect a leader, so put a limit on every wait.
+//! loop may return an error or never elect a leader, so give every wait an upper bound.
 
 use ch01_single_node_cluster::story::stored_entries;
 use ch01_single_node_cluster::{NODE, Result, start};

@@ -1,8 +1,8 @@
 //! Write: the loop that drives the engine.
 //!
-//! Write both functions without looking at the chapter's. `turn` does the work of one `Ready`.
-//! `lead` turns the loop and lets time pass until the node is the leader. It must also end if the
-//! node never becomes one.
+//! Write both functions without looking at the chapter's code. `turn` does the work of one `Ready`.
+//! `lead` runs the loop and ticks the node until it is the leader. It must also terminate if the
+//! node never becomes the leader.
 //!
 //! You need these methods of the engine: `raft.has_ready()`, `raft.ready()`, `raft.advance(ready)`,
 //! `raft.tick()`, `raft.role()` and `raft.apply_conf_change(change)`. A `Ready` has
@@ -18,8 +18,8 @@ pub fn turn(raft: &mut RawNode<MemoryStorage>, storage: &MemoryStorage) -> Resul
     todo!("turn: persist, apply, advance")
 }
 
-/// Turns the loop and lets time pass until the node is the leader and no work is left. Returns the
-/// number of ticks, or an error if the node is not the leader after `max_ticks` ticks.
+/// Runs the loop and ticks the node until it is the leader and no work is left. Returns the number
+/// of ticks, or an error if the node is not the leader after `max_ticks` ticks.
 pub fn lead(
     raft: &mut RawNode<MemoryStorage>,
     storage: &MemoryStorage,

@@ -1,4 +1,4 @@
-//! A state machine that is a bank: it checks everything before it changes anything.
+//! A bank as a state machine. It validates each command before it changes any balance.
 
 use std::collections::BTreeMap;
 
@@ -11,7 +11,7 @@ pub struct Bank {
 /// Why a command was refused.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Refused {
-    /// This state machine does not know the command.
+    /// The command is not recognized.
     NotACommand,
     /// The balance is too low for the transfer.
     NotEnough,

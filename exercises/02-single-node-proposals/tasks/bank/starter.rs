@@ -20,7 +20,7 @@ pub struct Bank {
 /// Why a command was refused.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Refused {
-    /// This state machine does not know the command.
+    /// The command is not recognized.
     NotACommand,
     /// The balance is too low for the transfer.
     NotEnough,

@@ -1,9 +1,9 @@
 //! Extend: callers that wait for their commands.
 //!
-//! `Appended { term, index }` says where a command is, but not whether it will stay there. The
-//! caller that proposed it wants to know whether it was applied or never will be. `Waiting` keeps
-//! track of these callers. Its methods are called for every appended proposal, and for every
-//! applied entry in log order.
+//! `Appended { term, index }` says where a command is in the log, but not whether it will stay
+//! there. The caller that proposed it wants to know whether the command has been applied or never
+//! will be. `Waiting` keeps track of these callers. Its methods are called for every appended
+//! proposal, and for every applied entry in log order.
 //!
 //! You need only three rules of the log:
 //!
@@ -32,7 +32,7 @@ pub struct Ticket(pub u64);
 /// The waiting callers.
 #[derive(Debug, Default)]
 pub struct Waiting {
-    // What do you have to know about each of them?
+    // What do you need to remember about each caller?
 }
 
 impl Waiting {

@@ -16,7 +16,7 @@ pub struct Log {
 }
 
 impl Log {
-    /// The index of the first entry, or of the next one if the log is empty.
+    /// The index of the first entry. If the log is empty, the index that the next entry will get.
     pub fn first_index(&self) -> Index {
         self.dummy.index + 1
     }
@@ -40,7 +40,7 @@ impl Log {
             .ok_or(StorageError::Unavailable)
     }
 
-    /// The entries of a range, as many as fit into `max_bytes`, but at least the first.
+    /// Returns as many entries in `range` as fit in `max_bytes`, but always at least the first.
     pub fn entries(&self, range: Range<Index>, max_bytes: u64) -> MemoryResult<Vec<Entry>> {
         if range.start < self.first_index() {
             return Err(StorageError::Compacted);
@@ -53,7 +53,7 @@ impl Log {
         for entry in &self.entries {
             if range.contains(&entry.index) {
                 size += entry.size();
-                // The first entry is returned whatever its size: a limit must never stop
+                // The first entry is returned regardless of its size: a limit must never stop
                 // replication.
                 if size > max_bytes && !fitting.is_empty() {
                     break;

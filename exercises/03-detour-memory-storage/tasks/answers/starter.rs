@@ -2,7 +2,7 @@
 //!
 //! A `Log` is what the engine reads: the dummy entry and the entries after it. Write its four
 //! methods. They must return the same results as the engine's own `MemoryStorage`, errors included.
-//! In the last test, an engine reads your log, becomes the leader and brings another node up to
+//! In the last test, a node runs on your log, becomes the leader and brings another node up to
 //! date.
 //!
 //! An entry has `entry.index`, `entry.term` and `entry.size()`, its size in bytes.
@@ -26,7 +26,7 @@ pub struct Log {
 }
 
 impl Log {
-    /// The index of the first entry, or of the next one if the log is empty.
+    /// The index of the first entry. If the log is empty, the index that the next entry will get.
     pub fn first_index(&self) -> Index {
         todo!("first_index: where the log starts, even if it is empty")
     }
@@ -41,7 +41,7 @@ impl Log {
         todo!("term: of an entry, of the dummy entry, or an error")
     }
 
-    /// The entries of a range, as many as fit into `max_bytes`. The end of the range is exclusive:
+    /// Returns as many entries in `range` as fit in `max_bytes`. The end of the range is exclusive:
     /// `4..7` means 4, 5 and 6.
     pub fn entries(&self, range: Range<Index>, max_bytes: u64) -> MemoryResult<Vec<Entry>> {
         todo!("entries: a range, as far as the limit allows, or an error")

@@ -1,8 +1,8 @@
 //! Write: a client that draws the right conclusions.
 //!
-//! A client wants one command to be applied exactly once. It may ask any node. The outcome can be
-//! that the command was applied, that it was not applied, or that nobody can tell. Decide which
-//! node the client asks next, when it stops, and what it can be sure of then.
+//! A client wants one command to be applied exactly once. It may ask any node. There are three
+//! possibilities: the command was applied, it was not applied, or the outcome is unknown. Decide
+//! which node the client asks next, when it stops, and what it can conclude at that point.
 //!
 //! `ask(id)` proposes the command to that node and waits for a while. It returns the outcome, as
 //! chapter 5 defines it, or `None` if there was no answer in time. `Refused` does not occur here:
@@ -22,8 +22,8 @@ pub enum Conclusion {
     Unclear,
 }
 
-/// Asks each node in turn until the command is applied or a retry could apply it twice. Asks at
-/// most `tries` times, and starts with the first of `members`.
+/// Asks each node in turn until the command is applied or a retry could apply it twice. Starts with
+/// the first node in `members`, and makes at most `tries` attempts.
 pub fn insist(
     members: &[NodeId],
     ask: &mut dyn FnMut(NodeId) -> Option<Outcome>,

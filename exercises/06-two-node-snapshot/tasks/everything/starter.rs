@@ -1,7 +1,7 @@
 //! Write: a complete snapshot.
 //!
 //! In the chapter, the storage creates the snapshot and fills in what it knows. Here you fill in
-//! all four fields. The tests send your snapshot to a new node that knows nothing else. If a field
+//! all four fields. The tests send your snapshot to a new node that has no other state. If a field
 //! is missing or wrong, that node ends up in the wrong state.
 //!
 //! `node.status()` has `applied`, `hard_state` and `config`, and `config.conf_state()` is the
@@ -15,8 +15,8 @@ use ch05_two_node_cluster::Replica;
 use ch06_two_node_snapshot::{Node, StateMachine};
 use raft_kernel::{Snapshot, Storage};
 
-/// Returns a snapshot of this node. It may be called at any time, even when a message has arrived
-/// but the loop has not turned yet.
+/// Returns a snapshot of this node. It may be called at any time, even between the arrival of a
+/// message and the next turn of the loop.
 pub fn snapshot(node: &Node<CommandList>) -> Result<Snapshot> {
     todo!("snapshot: fill in a Snapshot: index, term, conf_state and data")
 }

@@ -11,17 +11,17 @@
 //! 7. Node 3 joins as a voter and catches up.
 //!
 //! Node 1 is still the leader, and has compacted its log once. Predict the snapshot that node 3
-//! receives, and the log that it has in the end. The tests do the same with the chapter's nodes and
-//! compare.
+//! receives, and the log that it ends up with. The tests run the same steps on the chapter's nodes
+//! and check your prediction.
 
 /// What you expect.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Prediction {
-    /// The last entry that the snapshot covers.
+    /// The index of the last entry that the snapshot covers.
     pub up_to: u64,
-    /// The commands in it.
+    /// The commands in the snapshot.
     pub commands: Vec<u8>,
-    /// The voters that it lists.
+    /// The voters that the snapshot lists.
     pub voters: Vec<u64>,
     /// The indexes of the entries in node 3's log at the end.
     pub log: Vec<u64>,

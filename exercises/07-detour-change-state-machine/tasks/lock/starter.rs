@@ -1,19 +1,20 @@
 //! Write: a lock that expires.
 //!
-//! This is a state machine for the node of chapter 6. Clients ask for the lock to get exclusive
+//! This is a state machine for the node from chapter 6. Clients ask for the lock to get exclusive
 //! access to a resource. A client that has crashed cannot release the lock, so the lock expires
 //! automatically:
 //!
 //! - A client that gets the lock holds it for ten seconds.
 //! - During this time, requests from other clients change nothing.
-//! - If the holder asks again in time, it keeps the lock for ten seconds from then on.
+//! - If the holder asks again before the lock expires, it keeps the lock for ten seconds from the
+//!   time of that request.
 //! - After the lock has expired, the next client that asks gets it.
 //!
 //! `number` increases by 1 each time a client gets the lock. That includes the last holder if it
 //! asks again after the lock has expired, but not a holder that renews the lock in time. Clients
 //! send this number with their requests to a disk, and the disk rejects numbers that are lower than
-//! the highest it has seen. So late requests from an earlier holder do no damage. Such a number is
-//! called a *fencing token*.
+//! the highest it has seen. This makes delayed requests from an earlier holder harmless. Such a
+//! number is called a *fencing token*.
 //!
 //! The nodes apply the same requests at different times, and must always agree on the lock. Each
 //! node compacts its log at its own pace, and may restart from its snapshot.
@@ -30,14 +31,14 @@ const DURATION: u64 = 10;
 pub struct Question {
     /// The client.
     pub client: u64,
-    /// The client's clock when it sent the request, in seconds.
+    /// The time on the client's clock when it sent the request, in seconds.
     pub now: u64,
 }
 
 /// The lock. In a new cluster, all three numbers are 0.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Lock {
-    /// The client that got the lock last.
+    /// The client that most recently acquired the lock.
     pub holder: u64,
     /// The time at which the lock expires, in seconds.
     pub until: u64,
@@ -67,7 +68,7 @@ impl StateMachine for Lock {
     }
 }
 
-/// Turns numbers into bytes, eight for each.
+/// Encodes each number as eight bytes.
 fn to_bytes(numbers: &[u64]) -> Vec<u8> {
     let bytes = numbers.iter().flat_map(|number| number.to_le_bytes());
     bytes.collect()
@@ -82,7 +83,7 @@ fn to_numbers<const COUNT: usize>(bytes: &[u8]) -> Result<[u64; COUNT], Unreadab
     }
 }
 
-/// The bytes are not a request or a snapshot of a lock.
+/// The bytes are not a valid lock request or snapshot.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Unreadable;
 

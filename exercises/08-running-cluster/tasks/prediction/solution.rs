@@ -2,19 +2,19 @@
 //!
 //! Node 1 is the leader of nodes 2 and 3, and all three are up to date. Then some links between
 //! them fail silently. At that moment, a client asks node 1 to add a number. Enough time passes for
-//! any election to finish. Then all links work again, and the nodes finish their work.
+//! any election to finish. Then the links are restored, and the nodes finish their work.
 //!
-//! This happens four times, each time with different links. Predict what happens to the number. The
-//! tests do the same with the chapter's nodes and its `Cut`, and compare.
+//! There are four scenarios, and different links fail in each. Predict what happens to the number.
+//! The tests run each scenario with the chapter's nodes and its `Cut`, and check your prediction.
 
 /// What happens to the number.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Fate {
-    /// It is added before the links work again, and the client gets its answer.
+    /// It is added before the links are restored, and the client gets its answer.
     AddedAtOnce,
-    /// The client gets no answer until the links work again. In the end, the number is added.
+    /// The client gets no answer until the links are restored. In the end, the number is added.
     AddedInTheEnd,
-    /// The client gets no answer until the links work again. In the end, the number is not added,
+    /// The client gets no answer until the links are restored. In the end, the number is not added,
     /// because another leader's entry has replaced it.
     Replaced,
 }
@@ -24,7 +24,7 @@ pub enum Fate {
 pub struct Prediction {
     /// Nodes 1 and 2 cannot reach each other. All other links work.
     pub between_1_and_2: Fate,
-    /// Node 1 and the others cannot reach each other.
+    /// Node 1 is cut off from both other nodes, in both directions.
     pub node_1_alone: Fate,
     /// Messages from node 1 arrive, but messages to it are lost.
     pub node_1_deaf: Fate,
@@ -39,7 +39,8 @@ pub fn predict() -> Prediction {
         between_1_and_2: Fate::AddedAtOnce,
         // Nodes 2 and 3 elect another leader, which does not have the number.
         node_1_alone: Fate::Replaced,
-        // Nodes 2 and 3 have stored it. Node 1 does not learn that, but the next leader has it.
+        // Nodes 2 and 3 have stored the entry. Node 1 gets no acknowledgement, but the next leader
+        // has the entry.
         node_1_deaf: Fate::AddedInTheEnd,
         // The number never left node 1.
         node_1_mute: Fate::Replaced,

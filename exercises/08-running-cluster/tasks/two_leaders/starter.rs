@@ -9,9 +9,9 @@
 //!    another client asks the second leader to add a different number. Both learn that their number
 //!    was applied, at the same log index. One of them gets a false answer.
 //!
-//! `src/cluster.rs` has everything that you can do. Each step is small. `tick(1)?` lets one tick
-//! pass for node 1. `deliver(1, 2)?` delivers all messages in transit from node 1 to node 2, and
-//! the responses are in transit after that. There are also `restart(2)?`, `propose(1, 10)?` and
+//! `src/cluster.rs` defines the available operations. Each is one small step. `tick(1)?` advances
+//! node 1's clock by one tick. `deliver(1, 2)?` delivers all messages in transit from node 1 to
+//! node 2, and leaves the responses in transit. There are also `restart(2)?`, `propose(1, 10)?` and
 //! `leads(1)`. `println!("{}", cluster.states())` prints the state of all nodes.
 //!
 //! At the start, all three are in term 1, and there is no leader.

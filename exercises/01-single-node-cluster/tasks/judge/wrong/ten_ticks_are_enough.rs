@@ -39,7 +39,7 @@ pub fn judge(turn: Turn) -> Result<()> {
         return Err(format!("it should have stored {promised:?}").into());
     }
 
-    // The bootstrap change takes effect without the loop. This one does not.
+    // The bootstrap change takes effect even if the loop never applies it. Later changes do not.
     raft.propose_conf_change(ConfChange::single(Change::AddLearner(2)))?;
     settle(turn, &mut raft, &storage)?;
     if raft.status().config.learners.is_empty() {

@@ -1,4 +1,4 @@
-//! The loop that drives the engine, and a wait that always ends.
+//! The loop that drives the engine, and a bounded wait for the election.
 
 use ch01_single_node_cluster::Result;
 use raft_kernel::{MemoryStorage, RawNode, Role};
@@ -15,8 +15,8 @@ pub fn turn(raft: &mut RawNode<MemoryStorage>, storage: &MemoryStorage) -> Resul
     Ok(())
 }
 
-/// Turns the loop and lets time pass until the node is the leader and no work is left. Returns the
-/// number of ticks, or an error if the node is not the leader after `max_ticks` ticks.
+/// Runs the loop and ticks the node until it is the leader and no work is left. Returns the number
+/// of ticks, or an error if the node is not the leader after `max_ticks` ticks.
 pub fn lead(
     raft: &mut RawNode<MemoryStorage>,
     storage: &MemoryStorage,

@@ -52,7 +52,8 @@ impl Waiting {
             let fate = if (caller.term, caller.index) == (entry.term, entry.index) {
                 Fate::Applied
             } else if caller.index <= entry.index || caller.term < entry.term {
-                // Its index is taken, or any future entry at that index will have a higher term.
+                // Either its index is taken, or any future entry at that index will have a higher
+                // term.
                 Fate::Lost
             } else {
                 return true;

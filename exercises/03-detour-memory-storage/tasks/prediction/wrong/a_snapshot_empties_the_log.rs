@@ -1,14 +1,15 @@
 //! Predict: four operations on one log.
 //!
-//! Start with the log of the chapter's pictures: a snapshot up to 3, and the entries 4 (term 1), 5
-//! (term 2) and 6 (term 2). Then the following happens:
+//! Start with the log in the chapter's figures: a snapshot up to 3, and the entries 4 (term 1), 5
+//! (term 2) and 6 (term 2). Then run these steps:
 //!
 //! 1. create a snapshot up to 6
 //! 2. compact up to 5
 //! 3. append 7 of term 3
 //! 4. append 6 of term 3
 //!
-//! Predict what the storage returns. The tests do the same with the engine's storage and compare.
+//! Predict what the storage returns. The tests run the same steps on the engine's storage and check
+//! your prediction.
 
 /// What you expect.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -18,7 +18,7 @@ pub fn never_cuts_off() -> Vec<Operation> {
     vec![
         append(&[(1, 1), (2, 1)]),
         append(&[(1, 2)]),
-        // The right storage no longer has entry 2.
+        // The correct storage no longer has entry 2.
         Operation::Term(2),
     ]
 }
@@ -34,11 +34,11 @@ pub fn keeps_no_term() -> Vec<Operation> {
     ]
 }
 
-/// This storage never exceeds a limit: if not even one entry fits, it returns none.
+/// This storage never exceeds a limit: if the first entry does not fit, it returns no entries.
 pub fn takes_a_limit_at_its_word() -> Vec<Operation> {
     vec![
         append(&[(1, 1), (2, 1)]),
-        // Less than all entries together.
+        // The limit is smaller than the total size of the entries.
         Operation::Entries {
             range: 1..3,
             max_bytes: 30,
@@ -51,7 +51,8 @@ pub fn skips_too_little() -> Vec<Operation> {
     vec![
         append(&[(1, 1), (2, 1)]),
         Operation::CreateSnapshot(2),
-        // Both entries are in the snapshot and still in the log. The right storage skips this one.
+        // Both entries are in the snapshot and still in the log. The correct storage skips this
+        // one.
         append(&[(1, 1)]),
         Operation::Term(2),
     ]

@@ -2,7 +2,7 @@
 //!
 //! Chapter 2 has no `Node`. Its loop takes three values: `turn(raft, storage, machine)`. Suppose
 //! that there are two such nodes, A and B. Each is the leader of its own cluster and has finished
-//! all work. Then the following happens:
+//! all work. Then run these steps:
 //!
 //! 1. propose 10 to A, and 20 to B
 //! 2. run one turn on each node, correctly
@@ -10,7 +10,8 @@
 //! 4. run both nodes correctly until no work is left
 //! 5. propose 30 to A, and run A until no work is left
 //!
-//! Predict the result. The tests do the same with the loop of chapter 2 and compare.
+//! Predict the result. The tests run the same steps with the loop from chapter 2 and check your
+//! prediction.
 
 /// What you expect.
 #[derive(Clone, Debug, PartialEq, Eq)]

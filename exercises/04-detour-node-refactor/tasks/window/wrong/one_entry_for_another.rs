@@ -28,7 +28,8 @@ pub fn put_99_in_the_place_of_20(node: &Node) -> Result<()> {
 pub fn make_it_stop(node: &Node) -> Result<()> {
     let storage = node.storage();
     let entries = stored_entries(storage)?;
-    // This replaces entry 1 with itself and removes all others. Then entry 6 leaves a gap.
+    // This replaces entry 1 with itself and removes all others. Appending entry 6 would then leave
+    // a gap.
     storage.append(&entries[..1])?;
     Ok(())
 }

@@ -1,4 +1,4 @@
-//! A client that asks again only if that can do no harm.
+//! A client that retries only when it is safe to do so.
 
 use ch05_two_node_cluster::Outcome;
 use raft_kernel::{Index, NodeId};
@@ -14,8 +14,8 @@ pub enum Conclusion {
     Unclear,
 }
 
-/// Asks each node in turn until the command is applied or a retry could apply it twice. Asks at
-/// most `tries` times, and starts with the first of `members`.
+/// Asks each node in turn until the command is applied or a retry could apply it twice. Starts with
+/// the first node in `members`, and makes at most `tries` attempts.
 pub fn insist(
     members: &[NodeId],
     ask: &mut dyn FnMut(NodeId) -> Option<Outcome>,
@@ -27,7 +27,8 @@ pub fn insist(
         let Some(id) = next else { break };
         next = match ask(id) {
             Some(Outcome::Applied { index }) => return Conclusion::Done(index),
-            // It may be in a log, and may still be applied. Asking again could apply it twice.
+            // The command may be in a log and may still be applied, so a retry could apply it
+            // twice.
             Some(Outcome::Unknown) | None => return Conclusion::Unclear,
             Some(Outcome::Dropped { .. } | Outcome::Replaced | Outcome::Refused) => others.next(),
         };

@@ -1,6 +1,6 @@
 //! A state machine that applies each command once, no matter how often it arrives.
 
-/// Adds up the amounts of all commands, each once.
+/// Adds up the amounts of all commands, counting each command once.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Total {
     /// The sum of all amounts.

@@ -2,13 +2,13 @@
 
 use std::collections::BTreeMap;
 
-/// Adds up the amounts of all commands, each once.
+/// Adds up the amounts of all commands, counting each command once.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Total {
     /// The sum of all amounts.
     pub total: u64,
-    /// The last command of each client, and its answer. Older ones are not needed: a client that
-    /// uses the next number has received the answer.
+    /// The last command of each client, and its answer. Older ones are not needed: a client moves
+    /// on to the next number only after it has received the answer.
     last: BTreeMap<u8, (u8, u64)>,
 }
 

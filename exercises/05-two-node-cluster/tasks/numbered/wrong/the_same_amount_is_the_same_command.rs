@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-/// Adds up the amounts of all commands, each once.
+/// Adds up the amounts of all commands, counting each command once.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Total {
     /// The sum of all amounts.

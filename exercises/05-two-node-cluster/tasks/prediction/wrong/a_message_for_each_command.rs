@@ -1,20 +1,21 @@
 //! Predict: who learns what, and when.
 //!
-//! There are two voters, as at the end of the page's output, and node 1 is the leader. Messages are
-//! delivered by hand. The steps are:
+//! There are two voters, as at the end of the chapter's output, and node 1 is the leader. Messages
+//! are delivered by hand. The steps are:
 //!
-//! 1. Propose 40 to node 1, and then 50, before any loop turns. Then deliver one message after the
-//!    other until there are none left.
+//! 1. Propose 40 to node 1, and then 50, before either node runs its loop. Then deliver messages
+//!    one at a time until there are none left.
 //! 2. Propose 60 to node 2.
 //! 3. Node 2 goes offline. Propose 70 to node 1. One tick passes.
 //! 4. Node 1 stops, too.
 //!
-//! Predict what the proposers learn. The tests do the same with the chapter's nodes and compare.
+//! Predict what the proposers learn. The tests run the same steps on the chapter's nodes and check
+//! your prediction.
 
 /// What a proposer's ticket says.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Answer {
-    /// Nothing yet.
+    /// There is no answer yet.
     Nothing,
     /// The command has been applied.
     Applied,
@@ -22,17 +23,17 @@ pub enum Answer {
     Dropped,
     /// Another leader's entry has replaced it.
     Replaced,
-    /// Nobody can tell.
+    /// The outcome cannot be determined.
     Unknown,
 }
 
 /// What you expect.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Prediction {
-    /// In step 1, how many messages have been delivered, to either node, when the proposer of 50
-    /// learns that it has been applied?
+    /// The number of messages delivered in step 1, to either node, by the time the proposer of 50
+    /// learns that it has been applied.
     pub messages_until_it_is_told: usize,
-    /// How many messages have been delivered when node 2 has applied 50, too?
+    /// The number of messages delivered by the time node 2 has also applied 50.
     pub messages_until_both_have_it: usize,
     /// What the proposer of 60 learns before any message is delivered.
     pub about_60: Answer,

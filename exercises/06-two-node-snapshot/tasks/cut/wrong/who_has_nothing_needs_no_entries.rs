@@ -2,8 +2,8 @@
 
 use raft_kernel::{Index, Status};
 
-/// Returns the last entry that may be discarded, or 0 if none may. The log keeps at most `limit`
-/// applied entries.
+/// Returns the index of the last entry that can be discarded, or 0 if there is none. The log keeps
+/// at most `limit` applied entries.
 pub fn cut(status: &Status, limit: u64) -> Index {
     let applied = status.applied;
     let matches = status.progress.values().map(|node| node.match_index);

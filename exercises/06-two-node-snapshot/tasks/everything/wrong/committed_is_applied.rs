@@ -6,8 +6,8 @@ use ch05_two_node_cluster::Replica;
 use ch06_two_node_snapshot::{Node, StateMachine};
 use raft_kernel::{Snapshot, Storage};
 
-/// Returns a snapshot of this node. It may be called at any time, even when a message has arrived
-/// but the loop has not turned yet.
+/// Returns a snapshot of this node. It may be called at any time, even between the arrival of a
+/// message and the next turn of the loop.
 pub fn snapshot(node: &Node<CommandList>) -> Result<Snapshot> {
     let status = node.status();
     // A committed entry can no longer change.

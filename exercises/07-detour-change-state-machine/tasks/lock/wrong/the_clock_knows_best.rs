@@ -13,14 +13,14 @@ const DURATION: u64 = 10;
 pub struct Question {
     /// The client.
     pub client: u64,
-    /// The client's clock when it sent the request, in seconds.
+    /// The time on the client's clock when it sent the request, in seconds.
     pub now: u64,
 }
 
 /// The lock. In a new cluster, all three numbers are 0.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Lock {
-    /// The client that got the lock last.
+    /// The client that most recently acquired the lock.
     pub holder: u64,
     /// The time at which the lock expires, in seconds.
     pub until: u64,
@@ -46,8 +46,8 @@ impl StateMachine for Lock {
             self.holder = client;
         }
         if self.holder == client {
-            // A client's clock may report any value, and that must not crash a node. A request
-            // could be refused when it is proposed, but here it is too late.
+            // A client's clock may report any value, and that must not crash a node. A bad request
+            // could be rejected when it is proposed, but this one is already committed.
             self.until = now.saturating_add(DURATION);
         }
         Ok(())
@@ -67,7 +67,7 @@ impl StateMachine for Lock {
     }
 }
 
-/// Turns numbers into bytes, eight for each.
+/// Encodes each number as eight bytes.
 fn to_bytes(numbers: &[u64]) -> Vec<u8> {
     let bytes = numbers.iter().flat_map(|number| number.to_le_bytes());
     bytes.collect()
@@ -82,7 +82,7 @@ fn to_numbers<const COUNT: usize>(bytes: &[u8]) -> Result<[u64; COUNT], Unreadab
     }
 }
 
-/// The bytes are not a request or a snapshot of a lock.
+/// The bytes are not a valid lock request or snapshot.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Unreadable;
 

@@ -1,4 +1,4 @@
-//! A state machine that applies each command once: it knows the last command of each client.
+//! A state machine that applies each command once, by tracking each client's last command.
 
 use std::collections::BTreeMap;
 use std::error::Error;
@@ -81,7 +81,7 @@ fn take<E>(bytes: &mut &[u8]) -> Result<u64, Unreadable<E>> {
     Ok(u64::from_le_bytes(*number))
 }
 
-/// The bytes are not a request or a snapshot.
+/// The bytes are not a valid request or snapshot.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Unreadable<E> {
     /// The input is truncated.

@@ -1,15 +1,16 @@
 //! Predict: two logs at two paces.
 //!
-//! Nodes 1 and 2 bootstrap a cluster, and node 1 is its leader. That makes three entries. Node 1
-//! compacts its log after every 4 entries, node 2 after every 7. Then the following happens:
+//! Nodes 1 and 2 bootstrap a cluster, and node 1 is its leader. At this point the log has three
+//! entries. Node 1 compacts its log after every 4 entries, node 2 after every 7. These steps
+//! follow:
 //!
 //! 1. Six numbers are proposed one by one. Both nodes apply each number before the next is
 //!    proposed.
 //! 2. Four more numbers are proposed at once. They are committed together, so each node applies all
 //!    four in the same turn of its loop.
 //!
-//! No message is lost. Predict which entries are in each log after both steps. The tests do the
-//! same with the chapter's nodes and compare.
+//! No message is lost. Predict which entries are in each log after each step. The tests run the
+//! same steps on the chapter's nodes and check your prediction.
 
 /// What you expect. Each list has the indexes of the entries in a log.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -27,7 +28,7 @@ pub struct Prediction {
 /// Your prediction.
 pub fn predict() -> Prediction {
     Prediction {
-        // Node 1 compacts at entries 4 and 8, and node 2 with it.
+        // Node 1 compacts at entries 4 and 8, and node 2 does the same.
         node_1_after_six: vec![9],
         node_2_after_six: vec![9],
         node_1_after_ten: vec![],

@@ -25,7 +25,8 @@ pub fn two_answers(cluster: &mut Cluster) -> Result<()> {
     Ok(())
 }
 
-/// Lets a node win the election with one other vote. The voter receives nothing else from it.
+/// Lets a node win the election with its own vote and that of `voter`, which receives nothing else
+/// from it.
 fn elect(cluster: &mut Cluster, id: NodeId, voter: NodeId) -> Result<()> {
     // No election timeout is longer than 19 ticks.
     for _ in 0..20 {

@@ -1,10 +1,10 @@
-//! A witness of votes, which sees only messages.
+//! A witness that checks votes by observing only messages.
 
 use std::collections::BTreeMap;
 
 use raft_kernel::{Message, MessageBody, NodeId, Term, VoteOutcome};
 
-/// Sees the messages between nodes, and checks their votes.
+/// Observes the messages between nodes and checks their votes.
 #[derive(Debug, Default)]
 pub struct Witness {
     /// The first candidate that a node voted for, by node and term.
