@@ -83,6 +83,9 @@ fn parse_options(arguments: impl Iterator<Item = String>) -> Result<Option<Optio
             other => return Err(format!("unknown option `{other}`")),
         }
     }
+    if options.trace && options.short.is_some() {
+        return Err("--trace cannot be used with --short, which writes its own trace".to_owned());
+    }
     if options.trace && !is_one {
         return Err("--trace requires --seed N: it prints thousands of lines per seed".to_owned());
     }
@@ -91,6 +94,14 @@ fn parse_options(arguments: impl Iterator<Item = String>) -> Result<Option<Optio
     }
     if options.property.is_some() && options.short.is_none() {
         return Err("--property requires --short".to_owned());
+    }
+    if let Some(property) = options.property.as_deref()
+        && !short::PROPERTIES.contains(&property)
+    {
+        return Err(format!(
+            "unknown property `{property}`, expected one of: {}",
+            short::PROPERTIES.join(", ")
+        ));
     }
     Ok(Some(options))
 }

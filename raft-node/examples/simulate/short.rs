@@ -19,6 +19,12 @@ use trace::Writer;
 
 const NODES: u64 = 3;
 
+const DURABLE_LOG: &str = "durable-log";
+const KEEPS_RUNNING: &str = "keeps-running";
+
+/// The names of the properties that these runs check.
+pub(crate) const PROPERTIES: [&str; 2] = [DURABLE_LOG, KEEPS_RUNNING];
+
 /// The size of a disk sector, and of a log file's header.
 const SECTOR: usize = 512;
 
@@ -139,7 +145,7 @@ fn run(seed: u64, out: &mut dyn Write) -> Result<Option<Violation>> {
             story.note(victim, &format!("refuses to start: {}", why.why))?;
             return Ok(None);
         }
-        Err(why) => return story.breaks("keeps-running", why.to_string()),
+        Err(why) => return story.breaks(KEEPS_RUNNING, why.to_string()),
         Ok(()) => {}
     }
     story.set_time();
@@ -149,7 +155,7 @@ fn run(seed: u64, out: &mut dyn Write) -> Result<Option<Violation>> {
     let found = story.cluster.log_range(victim)?.1;
     if found < stored {
         return story.breaks(
-            "durable-log",
+            DURABLE_LOG,
             format!(
                 "node {victim} had acknowledged entries up to {stored}, and has forgotten those \
                  after {found}"
