@@ -81,7 +81,7 @@ fn a_session_of_twenty_actions_fits_into_300_characters() {
         }
     }
     let link = last_state(&player)["link"].as_str().map(str::len);
-    assert!(link < Some(300), "{link:?}");
+    assert!(link.is_some_and(|length| length < 300), "{link:?}");
 }
 
 #[test]

@@ -127,7 +127,8 @@ fn commands_do_not_run_in_a_shell() {
     fails(
         "```console\n$ cargo run -p ch01-program | head\n[...]\n```",
         4,
-        "`cargo run -p ch01-program | head` needs a shell for `|`, but output blocks run without one\n",
+        "`cargo run -p ch01-program | head` needs a shell for `|`, \
+         but output blocks run without one\n",
     );
 }
 
@@ -212,6 +213,19 @@ fn a_session_that_fails_is_reported() {
         "the session of this page ended with exit code 1\n",
     );
     assert!(said.stderr.contains("no such command"), "{said}");
+}
+
+#[test]
+fn a_session_that_does_not_echo_a_command_is_reported() {
+    let book = with_block("```console,session=ch01-program\n$ a\ncommand 1\n```");
+    book.write(
+        "chapters/01/examples/session.rs",
+        "fn main() { println!(\"command 1\") }\n",
+    );
+    book.check().finds(
+        "book/src/page.md:4",
+        "the session of this page did not echo `$ a`\n",
+    );
 }
 
 #[test]

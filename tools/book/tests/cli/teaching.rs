@@ -22,12 +22,14 @@ fn the_tables_match_the_exercises() {
     );
     let chapter = "# 01 · Count\n\n**Minutes:** 10.\n";
     book.write("book/src/01-count.md", chapter);
+    let summary = book.read("book/src/SUMMARY.md") + "- [Count](01-count.md)\n";
+    book.write("book/src/SUMMARY.md", &summary);
     book.write(
         "exercises/01-count/Cargo.toml",
         "[package]\nname = 'ex01'\n",
     );
     book.write("exercises/01-count/tasks/count/task.toml", TASK);
-    book.run(&["build"]);
+    book.run(&["build"]).assert_success();
     let html = book.read("target/book/page.html");
     for shown in [
         "<td style=\"text-align: right\">15</td>",
