@@ -216,7 +216,7 @@ async fn an_impossible_change_is_answered_and_changes_nothing() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_removed_member_learns_it_from_its_log_and_the_others_forget_it() {
+async fn the_remaining_members_forget_a_removed_member_and_keep_committing() {
     let cluster = Cluster::of_three().await;
     let leader = cluster.leader(&[1, 2, 3]).await;
     let removed = if leader == 3 { 2 } else { 3 };

@@ -61,6 +61,6 @@ async fn a_follower_catches_up_after_a_partition() {
     assert_eq!(sum, 14);
     network.heal();
     cluster.all_reach(34).await;
-    // The follower received no answers to its pre-votes, so its term did not increase.
+    // All three agree on a leader again. On a busy machine, it may be a new one in a later term.
     cluster.leader(&[1, 2, 3]).await;
 }
