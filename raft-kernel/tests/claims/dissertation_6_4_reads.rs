@@ -286,12 +286,14 @@ fn a_read_without_a_known_leader_is_dropped() {
     assert_dropped(&network.node(1).read_index("x"), DropReason::NoLeader);
 }
 
-/// A read request can arrive at a node that is not the leader. This node forwards it, and the
-/// leader responds directly to the sender.
+/// A read request can arrive at a node that is no longer the leader. This node forwards it, and the
+/// new leader responds directly to the sender.
 #[test]
 fn a_former_leader_forwards_read_requests() {
     let mut network = Network::of(3);
+    network.elect(2);
     network.elect(1);
+    assert_eq!(network.role(2), Role::Follower);
     let read = ReadId(3);
     let sent = network.hear(message(3, 2, 0, MessageBody::ReadIndex { read }));
     assert_eq!(sent, [message(3, 1, 0, MessageBody::ReadIndex { read })]);
