@@ -201,7 +201,7 @@ impl Test {
         let unplugged: Vec<usize> = round.unplugged.iter().copied().map(member).collect();
         self.members.cut_power(&unplugged)?;
         for place in &round.killed {
-            self.members.kill(member(*place));
+            self.members.kill(member(*place))?;
         }
         let mut done = self.shared.done.subscribe();
         let enough = done.borrow().writes + round.writes;

@@ -96,25 +96,39 @@ impl Members {
         Ok(())
     }
 
-    /// Kills a member, as `kill -9` does.
-    pub(crate) fn kill(&mut self, id: usize) {
+    /// Kills a member, as `kill -9` does. Fails if a member has already exited unexpectedly,
+    /// because the kill would hide that crash.
+    pub(crate) fn kill(&mut self, id: usize) -> Result<(), String> {
+        self.check()?;
+        self.kill_unchecked(id);
+        Ok(())
+    }
+
+    /// Kills a member that may already have exited, and discards its exit status.
+    fn kill_unchecked(&mut self, id: usize) {
         if let Some(mut child) = self.processes[id].take() {
-            // It may already have exited. Reporting that is the job of `check`.
             let _ = child.kill();
             let _ = child.wait();
         }
+    }
+
+    /// Allows a member to exit, because its disk is about to fail. An earlier exit is an error.
+    fn allow_exit(&mut self, id: usize) -> Result<(), String> {
+        self.check()?;
+        self.failed.insert(id);
+        Ok(())
     }
 
     /// Simulates a full disk: writes beyond the first 1000 bytes of a file fail, but files keep
     /// their contents. Only Linux can set this limit on a running process; elsewhere, the member is
     /// killed.
     pub(crate) fn fill_disk(&mut self, id: usize) -> Result<(), String> {
-        self.failed.insert(id);
+        self.allow_exit(id)?;
         let Some(child) = self.processes[id]
             .as_ref()
             .filter(|_| cfg!(target_os = "linux"))
         else {
-            self.kill(id);
+            self.kill_unchecked(id);
             return Ok(());
         };
         let id = child.id().to_string();
@@ -124,10 +138,10 @@ impl Members {
     /// Cuts power to these members' disks. The members keep running, and get I/O errors.
     pub(crate) fn cut_power(&mut self, members: &[usize]) -> Result<(), String> {
         for id in members {
-            self.failed.insert(*id);
+            self.allow_exit(*id)?;
             match self.disks.get(*id) {
                 Some(disk) => disk.cut_power()?,
-                None => self.kill(*id),
+                None => self.kill_unchecked(*id),
             }
         }
         Ok(())
@@ -146,7 +160,7 @@ impl Members {
     pub(crate) fn heal(&mut self) -> Result<(), String> {
         self.network.heal()?;
         for id in std::mem::take(&mut self.failed) {
-            self.kill(id);
+            self.kill_unchecked(id);
             if let Some(disk) = self.disks.get(id) {
                 disk.remount()?;
             }
@@ -177,7 +191,7 @@ impl Members {
 impl Drop for Members {
     fn drop(&mut self) {
         for id in 0..self.processes.len() {
-            self.kill(id);
+            self.kill_unchecked(id);
         }
     }
 }
