@@ -67,7 +67,8 @@ fn endpoint() -> String {
         std::thread::spawn(move || {
             let runtime = tokio::runtime::Runtime::new().unwrap();
             runtime.block_on(async {
-                let directory = tempfile::tempdir().unwrap();
+                // This is never dropped, so put it where `cargo clean` removes it.
+                let directory = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap();
                 let server = Server::start(Settings::new(directory.path()))
                     .await
                     .unwrap();
