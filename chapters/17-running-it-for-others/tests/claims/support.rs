@@ -72,6 +72,8 @@ impl Sandbox {
         let reserved = blocks.find_map(|first| {
             let first = u16::try_from(first).ok()?;
             let guard = bind(first)?;
+            // Another program may be using one of the other three ports.
+            (1..=3).try_for_each(|next| bind(first + next).map(drop))?;
             Some((
                 guard,
                 [1, 2, 3].map(|next| format!("127.0.0.1:{}", first + next)),
