@@ -15,6 +15,12 @@ type Result<T> = std::result::Result<T, Box<dyn Error>>;
 /// How long to wait for the cluster to elect a leader.
 const ELECTION: Duration = Duration::from_secs(30);
 
+/// The pause between two health checks.
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
+
+/// How long to wait for data from a node. This is much longer than the node's own request timeout.
+const READ_TIMEOUT: Duration = Duration::from_secs(30);
+
 fn main() -> ExitCode {
     let commands: Vec<String> = std::env::args().skip(1).collect();
     // The demo and its nodes run this same binary. Their arguments start with an option.
@@ -202,6 +208,7 @@ impl Demo {
                     let status = ask(&node.address, "GET", "status", "")?;
                     return Err(format!("there is no leader after {ELECTION:?}: {status}").into());
                 }
+                std::thread::sleep(POLL_INTERVAL);
             }
         }
         Ok(())
@@ -232,12 +239,15 @@ impl Node {
 /// Sends a request, and returns the response, including its status line and headers.
 fn ask(address: &str, method: &str, path: &str, headers: &str) -> Result<String> {
     let mut connection = TcpStream::connect(address)?;
+    connection.set_read_timeout(Some(READ_TIMEOUT))?;
     write!(
         connection,
         "{method} /{path} HTTP/1.1\r\nHost: {address}\r\nConnection: close\r\n{headers}\r\n"
     )?;
     let mut response = String::new();
-    connection.read_to_string(&mut response)?;
+    connection
+        .read_to_string(&mut response)
+        .map_err(|error| format!("cannot read the response from {address}: {error}"))?;
     Ok(response)
 }
 
