@@ -1,9 +1,9 @@
 //! Safe retries for clients outside the process.
 //!
-//! [`Node::propose`](crate::Node::propose) applies a command once, but only its caller learns the
-//! outcome. A client that uses a service over a network may lose the answer. Then it does not know
-//! whether its request was applied, and a retry may apply the command twice. So such a client gives
-//! each request a unique key, and retries it with the same key, on any node.
+//! [`Node::propose`](crate::Node::propose) applies a command exactly once, but only its caller
+//! learns the outcome. A remote client may never receive the response. It then cannot know whether
+//! its request took effect, and a retry may apply the command twice. To retry safely, the client
+//! gives each request a unique key, and sends the same key with every attempt, to any node.
 //!
 //! [`Once`] adds deduplication to a state machine: it remembers the keys and outputs of recent
 //! commands. A command with a known key is not applied again; it returns the original output.

@@ -8,7 +8,7 @@ use ch07_detour_change_state_machine::story;
 fn main() -> ExitCode {
     cli::main(
         env!("CARGO_PKG_NAME"),
-        "Chapter 7: another state machine, and every node compacts its log by itself.",
+        "Chapter 7: a different state machine, and independent log compaction.",
         story::tell,
         story::tell_threads,
     )

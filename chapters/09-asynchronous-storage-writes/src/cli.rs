@@ -13,7 +13,7 @@ use crate::measure::{Plan, as_csv, measure};
 use crate::story;
 
 const HELP: &str = "\
-Chapter 9: a node that keeps working while its disk writes.
+Chapter 9: a node that keeps working while disk writes are in progress.
 
 Usage: cargo run -p ch09-asynchronous-storage-writes -- [--seed N]
            [--threads]

@@ -1,4 +1,4 @@
-//! Chapter 9: a node that keeps working while its disk writes.
+//! Chapter 9: a node that keeps working while disk writes are in progress.
 //!
 //! So far, a node did nothing else while its disk was writing. Now an append thread writes, and an
 //! apply thread runs the state machine. Meanwhile, the loop answers heartbeats, sends the messages

@@ -1,7 +1,7 @@
 //! Loads settings and follows every change, even after a lost connection.
 //!
 //! The response to the first read includes the store's revision. A watch that starts at the next
-//! revision misses nothing and repeats nothing.
+//! revision neither misses nor repeats an event.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

@@ -1,4 +1,7 @@
-//! Chooses one leader among several processes, and replaces it when it stops.
+//! Elects one leader among several processes, and replaces it when it stops.
+//!
+//! Each candidate creates a key that is attached to its lease, and the candidate with the oldest
+//! key is the leader. If that process stops, its lease expires and its key is deleted.
 
 use etcd_client::{Client, DeleteOptions, Error, LeaderKey, ResignOptions};
 
