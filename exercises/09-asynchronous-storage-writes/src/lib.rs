@@ -2,7 +2,7 @@
 //!
 //! Each module is a task. Its doc comment says what to do, and `tests` checks its claims.
 
-// A starter has arguments and imports that only the answer uses.
+// A starter has parameters and imports that only the solution uses.
 #![allow(unused_imports, unused_variables)]
 
 pub mod append_thread;

@@ -20,7 +20,7 @@ const FOUNDED: Index = 2;
 /// The term in which node 1 is the leader.
 const TERM: Term = 2;
 
-/// Node 2 with its work items. Node 1 has sent it one entry after the other.
+/// Node 2 with its work items. Node 1 has sent it one entry per message.
 struct Follower {
     raft: RawNode<MemoryStorage>,
     storage: MemoryStorage,
@@ -69,10 +69,10 @@ fn follower(entries: u64) -> Follower {
     }
 }
 
-/// What happened, in order.
+/// A write, an acknowledgement or a disk failure, as recorded by the test.
 #[derive(Clone, Debug, PartialEq, Eq)]
 enum Event {
-    /// The disk has written this many work items in one go, up to this entry.
+    /// The disk wrote `works` items in one batch, ending with entry `up_to`.
     Written {
         works: usize,
         up_to: Index,
@@ -88,7 +88,7 @@ fn note(events: &Events, event: Event) {
     events.lock().expect("no panic").push(event);
 }
 
-/// A disk that writes to a storage. During the first write, more work items arrive.
+/// A disk backed by a `MemoryStorage`. During the first write, more work items arrive.
 struct TestDisk {
     storage: MemoryStorage,
     events: Events,
@@ -150,7 +150,7 @@ struct Seen {
     ended: Result<()>,
 }
 
-/// Runs the thread with this many waiting items. More arrive during its first write.
+/// Runs the thread with `waiting` items queued. Another `meanwhile` arrive during its first write.
 fn run(waiting: usize, meanwhile: usize, fails_at: Option<usize>) -> Seen {
     let entries = u64::try_from(waiting + meanwhile).expect("a few");
     let Follower {
@@ -184,7 +184,7 @@ fn run(waiting: usize, meanwhile: usize, fails_at: Option<usize>) -> Seen {
     }
 }
 
-/// What happened, in words.
+/// Describes the events for a failure message.
 fn story(events: &[Event]) -> String {
     let lines = events.iter().map(|event| match event {
         Event::Written { works: 1, up_to } => {

@@ -32,7 +32,7 @@ struct Cluster {
     promises: Promises,
     /// The unfinished writes of each disk.
     writing: BTreeMap<NodeId, Vec<AppendJob>>,
-    /// The index and the term that 5 gets.
+    /// The index and term of the entry that holds the command 5.
     place: (Index, Term),
     ticket: Option<Ticket>,
 }
@@ -67,7 +67,7 @@ impl Cluster {
                 for id in NODES {
                     self.write(id)?;
                 }
-                // Like a leadership transfer, so that nobody has to wait for a timeout.
+                // Start the election as a leadership transfer does, without waiting for a timeout.
                 let term = self.held.node(id).status().hard_state.term;
                 let (from, to, body) = (1, id, MessageBody::TimeoutNow);
                 self.held.deliver(Message {
@@ -96,7 +96,7 @@ impl Cluster {
         self.go_on()
     }
 
-    /// Does everything that needs no disk.
+    /// Delivers messages and applies entries until only disk writes are pending.
     fn go_on(&mut self) -> Result<()> {
         loop {
             let mut messages = self.held.sent()?;
@@ -136,7 +136,7 @@ impl Cluster {
         leaders.max_by_key(|it| it.hard_state.term).map(|it| it.id)
     }
 
-    /// Whether another entry is committed at the index of 5.
+    /// Whether a different entry has been committed at the command's index.
     fn has_lost_it(&mut self) -> bool {
         let (index, term) = self.place;
         self.leader().is_some_and(|id| {
@@ -146,7 +146,7 @@ impl Cluster {
         })
     }
 
-    /// The state in one line.
+    /// Summarizes the cluster's state in one line.
     fn state(&mut self) -> String {
         let (index, term) = self.place;
         let has = |cluster: &mut Self, id: &NodeId| {
@@ -176,7 +176,7 @@ impl Cluster {
     }
 }
 
-/// The result of some steps.
+/// The outcome of a sequence of steps.
 struct Seen {
     was_told: bool,
     is_lost: bool,

@@ -22,7 +22,7 @@ use raft_kernel::{Index, MemoryStorage, Message, NodeId, Role};
 const DISKS: [(NodeId, u64); 5] = [(1, 50), (2, 10), (3, 20), (4, 30), (5, 40)];
 const NODES: [NodeId; 5] = [1, 2, 3, 4, 5];
 
-/// When things happened.
+/// The observed times, in milliseconds after the proposal.
 #[derive(Clone, Copy, Debug, Default)]
 struct Seen {
     committed: Option<u64>,
@@ -41,7 +41,7 @@ fn asynchronous() -> Result<Seen> {
     loop {
         go_on(&mut held, &mut writing, now)?;
         look(&mut held, &ticket, place, now, &mut seen);
-        // The next disk that finishes.
+        // Advance to the next write that completes.
         let Some((id, done)) = writing
             .iter()
             .map(|(id, it)| (*id, it.0))
@@ -106,7 +106,7 @@ fn look(held: &mut Held<Sum>, ticket: &Ticket, place: Index, now: u64, seen: &mu
     }
 }
 
-/// A disk that counts how long it has worked.
+/// A disk that adds up the simulated time spent on writes.
 struct TimedDisk {
     disk: SlowDisk,
     delay: u64,
@@ -130,12 +130,12 @@ impl Disk for TimedDisk {
 struct Waiting {
     node: Synchronous<Sum, TimedDisk>,
     worked: Arc<AtomicU64>,
-    /// When it will have finished its work.
+    /// The time at which the node becomes idle.
     free: u64,
 }
 
 impl Waiting {
-    /// Runs the node's loop starting at this time. Its messages are sent when the write finishes.
+    /// Runs the node's loop, starting at `now`. Its messages are sent when the write finishes.
     fn go_on(&mut self, now: u64, in_transit: &mut Vec<(u64, Message)>) -> Result<()> {
         self.free = self.free.max(now);
         let mut outbox = Outbox::default();
@@ -213,7 +213,7 @@ fn deliver_next(
     node.go_on(sent, in_transit)
 }
 
-/// Returns the predicted and the actual value of one field.
+/// Returns one field of the prediction, and the times observed with the asynchronous loop.
 fn both(field: fn(Prediction) -> u64) -> (u64, Seen) {
     let seen = asynchronous().expect("nothing fails here");
     (field(predict()), seen)

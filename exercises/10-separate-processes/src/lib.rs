@@ -2,7 +2,7 @@
 //!
 //! Each module is a task. Its doc comment says what to do, and `tests` checks its claims.
 
-// A starter has arguments that only the answer uses.
+// A starter has parameters that only the solution uses.
 #![allow(unused_variables)]
 
 pub mod backoff;

@@ -16,12 +16,12 @@ fn header(length: u32) -> [u8; 5] {
     [VERSION, a, b, c, d]
 }
 
-/// Bytes in a readable form.
+/// Quotes and escapes bytes for a failure message.
 fn shown(bytes: &[u8]) -> String {
     format!("\"{}\"", bytes.escape_ascii())
 }
 
-/// The result in words.
+/// Describes the result for a failure message.
 fn told(read: &Result<Vec<Vec<u8>>, Wrong>) -> String {
     match read {
         Ok(frames) if frames.is_empty() => "no frame".to_owned(),

@@ -14,7 +14,7 @@ use tokio::sync::oneshot;
 /// The leader to which the numbers are forwarded, and its term.
 const LEADER: u64 = 1;
 const TERM: Term = 2;
-/// Later than everything in this test.
+/// A deadline that never expires in this test.
 const DEADLINE: u64 = 1000;
 
 /// Node 3's answers to the clients that proposed 1, 2, 3 and 4.

@@ -25,7 +25,7 @@ impl fmt::Display for Failed {
 
 impl std::error::Error for Failed {}
 
-/// Names, and the files that they refer to.
+/// Maps each file name to an index into `Disk::files`.
 type Names = BTreeMap<String, usize>;
 
 /// The files in the directory, with their contents.
@@ -57,7 +57,7 @@ pub struct Disk {
     changes: Vec<Names>,
     /// What every process sees.
     names: Names,
-    /// The operations so far, in words.
+    /// A description of each operation so far.
     story: Vec<String>,
     /// How many more operations succeed before the process is killed.
     steps_left: Option<usize>,
@@ -221,21 +221,21 @@ impl Disk {
         disk
     }
 
-    /// The process will be killed after this number of operations.
+    /// Kills the process after `steps` operations.
     #[must_use]
     pub fn killed_after(mut self, steps: usize) -> Self {
         self.steps_left = Some(steps);
         self
     }
 
-    /// One operation will fail after this number of successful ones.
+    /// Makes one operation fail after `steps` successful ones.
     #[must_use]
     pub fn failing_after(mut self, steps: usize) -> Self {
         self.fails_at = Some(steps);
         self
     }
 
-    /// The operations so far, in words.
+    /// A description of each operation so far.
     pub fn story(&self) -> &[String] {
         &self.story
     }

@@ -34,7 +34,7 @@ pub fn record(contents: &[u8]) -> Vec<u8> {
     todo!("record: what has to come before the contents?")
 }
 
-/// Reads a file of records, of which the last may be incomplete.
+/// Reads a file of records. The last record may be incomplete.
 pub fn read(file: &[u8]) -> Result<Log, Damaged> {
     todo!("read: one record after the other. Which are incomplete, and which are damaged?")
 }

@@ -1,4 +1,4 @@
-//! Tests a log of four records, truncated at every byte and changed at every byte.
+//! Tests a log of four records by truncating and corrupting it at every offset.
 
 use ex11_persistence_shutdown::log::{Damaged, Log, read, record};
 use rand::rngs::StdRng;
@@ -24,7 +24,7 @@ fn file() -> (Vec<u8>, Vec<usize>) {
 /// Records, and where the last one ends.
 type Plain = (Vec<Vec<u8>>, usize);
 
-/// The records, or the place of the damage. The tests use this to compare results, because they
+/// The records, or the offset of the damage. The tests use this to compare results, because they
 /// cannot trust the student's `==`.
 fn plain(log: &Result<Log, Damaged>) -> Result<Plain, usize> {
     match log {
@@ -33,13 +33,13 @@ fn plain(log: &Result<Log, Damaged>) -> Result<Plain, usize> {
     }
 }
 
-/// The first records of the log.
+/// The expected result for a log that holds only the first `records` records.
 fn up_to(records: usize, begins: &[usize]) -> Plain {
     let contents = RECORDS[..records].iter().map(|it| it.to_vec());
     (contents.collect(), begins[records])
 }
 
-/// The result in words.
+/// Describes the result for a failure message.
 fn told(log: &Result<Log, Damaged>) -> String {
     match log {
         Err(Damaged { at }) => format!("that the file is damaged at byte {at}"),

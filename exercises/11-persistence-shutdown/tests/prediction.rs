@@ -75,7 +75,7 @@ fn start(path: &Path) -> (Start, String) {
     }
 }
 
-/// Changes a node's files, starts it, and compares.
+/// Changes a node's files, starts it, and compares the result with the prediction.
 fn compare(
     predicted: impl Fn(Prediction) -> Start,
     happens: impl FnOnce(&Node),
@@ -117,7 +117,7 @@ fn killed_while_it_wrote() {
 fn killed_after_the_rename() {
     compare(
         |prediction| prediction.kill_after_the_rename,
-        // `node` leaves the new file under its name.
+        // After `node()`, the new file is already in place.
         |node| assert_eq!(fs::read(&node.file).ok().as_ref(), Some(&node.term_8)),
         "The node was killed after the rename, but before it synced the directory.",
         "`kill -9` ends a process, not the operating system. The next process finds everything \

@@ -1,6 +1,6 @@
 //! The format of a log file, for the task in `recovery.rs`. You do not have to change this file.
 //!
-//! The file is preallocated and filled with zeros. Then records are written one after the other.
+//! The file is preallocated and filled with zeros. Records are then written sequentially.
 //! The next write starts only after the previous record is durable.
 //!
 //! A record fills whole sectors. The disk writes a sector completely or not at all. On a real disk
@@ -28,8 +28,8 @@ pub struct Record {
     pub length: usize,
 }
 
-/// Returns the record that starts at byte `at` of the file, if it is there and its checksums are
-/// right.
+/// Returns the record that starts at byte `at` of the file, if it is complete and its checksums
+/// match.
 pub fn record_at(file: &[u8], at: usize) -> Option<Record> {
     let (contents, checksum) = header_at(file, at)?;
     let begin = at + SECTOR;
@@ -52,7 +52,7 @@ pub fn is_zero(bytes: &[u8]) -> bool {
     bytes.iter().all(|byte| *byte == 0)
 }
 
-/// Returns the length of the contents and their checksum.
+/// Returns the length and checksum of the contents, if the header is intact.
 fn header_at(file: &[u8], at: usize) -> Option<(usize, u32)> {
     let header: &[u8; SECTOR] = file.get(at..)?.first_chunk()?;
     let number = |at: usize| u32::from_le_bytes([0, 1, 2, 3].map(|byte| header[at + byte]));

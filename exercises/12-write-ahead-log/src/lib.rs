@@ -3,7 +3,7 @@
 //! Each module except [`format`](mod@format) is a task. Its doc comment says what to do, and
 //! `tests` checks its claims. The third task uses `format`.
 
-// A starter has arguments that only the answer uses.
+// A starter has parameters that only the solution uses.
 #![allow(unused_variables)]
 
 pub mod format;

@@ -9,7 +9,7 @@
 //!
 //! - **Nothing.** Only zeros, or the end of the file.
 //! - **A torn write.** The power failed while a record was being written, and some of its sectors
-//!   are missing. Nobody has been told about this record, so the node starts without it.
+//!   are missing. The record was never acknowledged, so the node starts without it.
 //! - **Damage.** A record was written completely, and has changed since. The node must not start.
 //!
 //! `format.rs` describes the file, and has the functions `record_at`, `length_at` and `is_zero`.

@@ -1,4 +1,4 @@
-//! Tears the last write of a log in every possible way, and damages the log everywhere.
+//! Tears the last write of a log in every possible way, and corrupts the log at every offset.
 
 use ex12_write_ahead_log::format::{SECTOR, encode, is_zero, record_at};
 use ex12_write_ahead_log::recovery::{Damaged, Log, recover};
@@ -21,7 +21,7 @@ fn file() -> (Vec<u8>, Vec<usize>) {
     (file, begins)
 }
 
-/// The records and the end of the log, or the place of the damage. The tests use this to compare
+/// The records and the end of the log, or the offset of the damage. The tests use this to compare
 /// results, because they cannot trust the student's `==`.
 fn plain(log: &Result<Log, Damaged>) -> Result<(Vec<Vec<u8>>, usize), usize> {
     match log {
@@ -35,7 +35,7 @@ fn first(records: usize, begins: &[usize]) -> (Vec<Vec<u8>>, usize) {
     (contents.collect(), begins[records])
 }
 
-/// The result in words.
+/// Describes the result for a failure message.
 fn told(log: &Result<Log, Damaged>) -> String {
     match log {
         Err(Damaged { at }) => format!("damage at byte {at}"),
@@ -43,7 +43,7 @@ fn told(log: &Result<Log, Damaged>) -> String {
     }
 }
 
-/// The sectors of a file, one on each line.
+/// Describes the sectors of a file, one per line.
 fn shown(file: &[u8]) -> String {
     let sectors = (0..).step_by(SECTOR).zip(file.chunks(SECTOR));
     let lines = sectors.map(|(at, sector): (usize, _)| {
@@ -117,7 +117,7 @@ fn a_changed_byte_is_damage() {
         let record = begins.iter().rposition(|begin| *begin <= at).unwrap_or(0);
         let mut changed = file.clone();
         changed[at] ^= 0x80;
-        // The padding after the contents is not protected, and nobody reads it.
+        // The padding after the contents has no checksum and is never read.
         if record_at(&changed, begins[record]).is_some() {
             continue;
         }

@@ -1,4 +1,4 @@
-//! Compares the student's choice with what a restart needs.
+//! Checks the segments that the student deletes against those that a restart needs.
 
 use ex12_write_ahead_log::segments::{Segment, Snapshot, to_delete};
 

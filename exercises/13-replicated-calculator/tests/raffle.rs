@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use ex13_replicated_calculator::raffle::{Command, Raffle};
 use raft_node::StateMachine;
 
-/// Enough guests that two nodes agree by chance only once in many billion runs.
+/// Enough guests that two nodes agree by chance only once in billions of runs.
 const GUESTS: usize = 20;
 
 fn enter(raffle: &mut Raffle, name: &str) {

@@ -19,7 +19,7 @@ fn request(command: Command, has_key: bool) -> Keyed<Command> {
     Keyed::new(command, key)
 }
 
-/// The value at the end of a case. `meanwhile` comes from another client, before the retry.
+/// Runs a case and returns the final value. Another client sends `meanwhile` before the retry.
 fn watch(
     killed: Killed,
     first: &Keyed<Command>,

@@ -17,7 +17,7 @@ fn histories() -> impl Iterator<Item = Vec<Change>> {
         .filter(|changes| is_possible(changes))
 }
 
-/// Whether each deletion finds a key. Otherwise, it would not create a revision.
+/// Whether every deletion targets an existing key. Deleting a missing key creates no revision.
 fn is_possible(changes: &[Change]) -> bool {
     let finds = |change: &Change| {
         change.value.is_some() || read(changes, &change.key, change.revision - 1).is_some()

@@ -2,7 +2,7 @@
 //!
 //! Each module is a task. Its doc comment says what to do, and `tests` checks its claims.
 
-// A starter has arguments, imports and functions that only the answer uses.
+// A starter has parameters, imports and functions that only the solution uses.
 #![allow(dead_code, unused_imports, unused_variables)]
 
 pub mod leases;

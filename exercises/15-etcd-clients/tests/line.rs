@@ -1,8 +1,8 @@
-//! Lets clients wait for a lock, and follows what each of them does.
+//! Queues several clients for a lock, and checks what each of them does.
 
 use ex15_etcd_clients::line::{Next, Place, next};
 
-/// Five clients, sorted by key. They came in the order e, b, d, a, c.
+/// Five clients, sorted by key. They arrived in the order e, b, d, a, c.
 fn places() -> Vec<Place> {
     let place = |(key, created)| Place {
         key: format!("update/{key}"),

@@ -1,4 +1,4 @@
-//! Shows the leader a member, and notes when it counts as lost.
+//! Feeds observations of a member to `Absence`, and checks when it is reported as lost.
 
 use ex16_gossip::absence::{Absence, Observation};
 
@@ -9,7 +9,7 @@ const HEALTHY: Signs = (false, true);
 const ONLY_ANSWERS: Signs = (true, true);
 const ONLY_GOSSIPS: Signs = (false, false);
 
-/// Each observation has a time, a term and the signs.
+/// Returns the times at which the member counts as lost. Each observation is (time, term, signs).
 fn lost_at(observations: &[(u64, u64, Signs)]) -> Vec<u64> {
     let mut absence = Absence::default();
     let mut times = Vec::new();

@@ -1,9 +1,9 @@
-//! Asks for a replacement in clusters with different faults.
+//! Checks the choice of a replacement in clusters with different faults.
 
 use ex16_gossip::replacement::Health::{Away, Behind, Lost, Ready};
 use ex16_gossip::replacement::{Health, Member, replacement};
 
-/// The ids count from 1, first the voters and then the learners.
+/// Calls `replacement` with members numbered from 1: first the voters, then the learners.
 fn decide(voters: &[(char, Health)], learners: &[(char, Health)]) -> Option<(u64, u64)> {
     let all = voters.iter().chain(learners).zip(1..);
     let all: Vec<Member> = all

@@ -9,7 +9,7 @@ use rand::SeedableRng;
 use rand::rngs::StdRng;
 
 fn believe(rumours: &[(State, u16)]) -> Belief {
-    // The addresses are only names. Nothing is sent.
+    // The addresses serve only as identities. Nothing is sent.
     let [own, other] = [1, 2].map(|port| SocketAddr::from(([127, 0, 0, 1], port)));
     let mut node = Foca::new(
         own,

@@ -1,7 +1,7 @@
 //! Write: choose the survivor.
 //!
-//! A cluster has lost a majority of its members for good. You will create a new cluster from the log
-//! of one survivor. Choose the survivor, and how many of its entries to keep.
+//! A cluster has lost a majority of its members for good. You will create a new cluster from the
+//! log of one survivor. Choose the survivor, and how many of its entries to keep.
 //!
 //! If any survivor has an acknowledged write, the new cluster must have it too.
 
@@ -16,8 +16,8 @@ pub struct Survivor {
     pub commit: usize,
 }
 
-/// Returns the id of the chosen survivor and the number of entries to keep, or `None` if there is no
-/// survivor.
+/// Returns the id of the chosen survivor and the number of entries to keep, or `None` if there are
+/// no survivors.
 pub fn choose(survivors: &[Survivor]) -> Option<(u64, usize)> {
     todo!("choose: whose log is the most complete?")
 }

@@ -1,4 +1,4 @@
-//! Lets three of five members fail in different situations.
+//! Checks the choice between two survivors after three of five members have failed.
 
 use ex17_running_it_for_others::survivor::{Survivor, choose};
 

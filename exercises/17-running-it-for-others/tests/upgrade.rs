@@ -14,7 +14,7 @@ fn cluster(roles: &[Role]) -> Vec<Member> {
     (1..).zip(roles).map(member).collect()
 }
 
-/// Returns the ids of the restarted members, in order. `restart` says what happens to each.
+/// Returns the ids of the restarted members, in order. `restart` simulates each restart.
 fn run(mut members: Vec<Member>, restart: fn(&mut Member)) -> Vec<u64> {
     let restarts = std::iter::from_fn(|| {
         let id = next(&members)?;

@@ -7,7 +7,7 @@
 //! - A message is sent only after the data that it depends on is on disk.
 //! - Each finished item is reported to the loop, in order.
 //!
-//! If the disk fails, nobody knows what is on it, so the thread ends with the error.
+//! If a write fails, the state of the disk is unknown, so the thread returns the error.
 //!
 //! What you need:
 //!

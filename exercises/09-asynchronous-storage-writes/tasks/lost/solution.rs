@@ -10,7 +10,7 @@
 
 use raft_kernel::NodeId;
 
-/// Something that happens.
+/// One step of the scenario.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Step {
     /// The client proposes 5 to node 1.
@@ -28,7 +28,7 @@ pub fn steps() -> Vec<Step> {
     vec![
         // All nodes acknowledge 5 immediately. It is committed, but not on any disk.
         Step::Propose,
-        // Three nodes forget it, which is a majority.
+        // Three of the five nodes, a majority, lose the entry.
         Step::Crash(2),
         Step::Crash(3),
         Step::Crash(4),

@@ -30,9 +30,9 @@ pub fn predict() -> Prediction {
         committed: 30,
         // Nodes 2 to 4 have it on their disks, and learn at once that it is committed.
         first_applied: 30,
-        // Node 1 applies only what its own disk has.
+        // Node 1 applies an entry only once it is on its own disk.
         answered: 50,
-        // 50 for the leader's disk, and then 20: with nodes 2 and 3 that is a majority.
+        // 50 ms for the leader's write, then 20 ms until nodes 2 and 3 complete the majority.
         answered_synchronously: 70,
     }
 }

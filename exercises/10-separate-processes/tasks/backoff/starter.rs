@@ -2,7 +2,7 @@
 //!
 //! A node has lost the connection to a peer. When should it try again? If it tries all the time, it
 //! keeps both nodes busy. If it waits too long, the cluster waits for no reason. And when the peer
-//! comes back after a power failure, all other nodes want to reconnect, but it can handle only a
+//! comes back after a power failure, all other nodes try to reconnect, but it can handle only a
 //! few new connections at a time.
 //!
 //! Calculate the pauses between the attempts. The tests use a virtual clock, and check the
@@ -19,7 +19,7 @@ use std::time::Duration;
 /// The pauses between the attempts to reach one peer.
 #[derive(Debug, Default)]
 pub struct Backoff {
-    // What do you have to keep between the attempts?
+    // What state do you need between attempts?
 }
 
 impl Backoff {

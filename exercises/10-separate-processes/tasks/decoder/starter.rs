@@ -7,7 +7,7 @@
 //! |---|---|
 //! | 1 | the version, which is [`VERSION`] |
 //! | 4 | the length of the contents, as `u32::from_le_bytes` reads it, at most [`LIMIT`] |
-//! | as many as the length says | the contents |
+//! | the given length | the contents |
 //!
 //! The network may split this stream at any point: a call to `push` may deliver half a header, or
 //! three frames and one more byte. `next_frame` returns the contents of the next frame when it is
@@ -22,7 +22,7 @@ pub const VERSION: u8 = 1;
 /// The maximum length of the contents, in bytes.
 pub const LIMIT: usize = 1 << 20;
 
-/// What is wrong with a connection.
+/// A protocol error on a connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Wrong {
     /// A frame starts with an unsupported version.
@@ -34,11 +34,11 @@ pub enum Wrong {
 /// Turns the bytes of one connection into frames.
 #[derive(Debug, Default)]
 pub struct Decoder {
-    // What do you have to keep between the calls?
+    // What state do you need between calls?
 }
 
 impl Decoder {
-    /// Receives these bytes.
+    /// Accepts the next bytes from the connection.
     pub fn push(&mut self, bytes: &[u8]) {
         todo!("push: keep the bytes")
     }

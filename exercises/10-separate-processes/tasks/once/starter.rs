@@ -29,7 +29,7 @@ pub struct Command {
 pub enum Answer {
     /// The command was applied, and this was the sum after it.
     Sum(u64),
-    /// The command is older than the client's latest one. Nobody waits for this answer.
+    /// The command is older than the client's latest one. The client is no longer waiting for it.
     Late,
 }
 
@@ -41,7 +41,7 @@ pub struct Snapshot {
     // Is that all?
 }
 
-/// A sum to which every command is added once.
+/// A sum that applies each command once.
 #[derive(Debug, Default)]
 pub struct Sum {
     sum: u64,

@@ -9,7 +9,7 @@
 //!    receives a snapshot up to entry 9.
 //! 4. The connection to the leader breaks before the leader answers.
 //!
-//! Predict what node 3 tells each client. The tests compare with the answers of the chapter's code.
+//! Predict what node 3 tells each client. The tests check this against the chapter's code.
 
 /// What a client is told.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -22,7 +22,7 @@ pub enum Told {
     Unknown,
 }
 
-/// What you expect.
+/// Your expected results.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Prediction {
     /// What the client that proposed 1 learns.
@@ -44,11 +44,11 @@ pub fn predict() -> Prediction {
         one: Told::Applied,
         // The index matches, but not the term: another entry has taken its place for good.
         two: Told::NotCommitted,
-        // The result of the entries is known, but not the entries.
+        // The snapshot holds the resulting state, not the entries that produced it.
         three: Told::Unknown,
         // It was sent, and may have been received.
         four: Told::Unknown,
-        // Only a proposal that certainly failed can be repeated.
+        // Only a proposal that is known to have failed is safe to retry.
         again: vec![2],
     }
 }

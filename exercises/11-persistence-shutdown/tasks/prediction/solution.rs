@@ -11,23 +11,23 @@
 //! 5. **`an_old_copy`**: Everything went well. Then somebody restores a copy of the file from
 //!    before the vote in term 8.
 //!
-//! Predict how the node starts the next time. The tests do all of this to the files of the
-//! chapter's node, start it, and compare.
+//! Predict how the node starts the next time. The tests recreate each case in the files of the
+//! chapter's node, start it, and check your prediction.
 
 /// How a node starts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Start {
-    /// It knows its vote in term 8.
+    /// It remembers its vote in term 8.
     KnowsTerm8,
-    /// It knows its vote in term 7, but not the one in term 8.
+    /// It remembers its vote in term 7, but not the one in term 8.
     KnowsTerm7,
     /// It starts as a new node that has never voted.
     BeginsAnew,
-    /// It does not start, and gives the reason.
+    /// It refuses to start, and reports why.
     Refuses,
 }
 
-/// What you expect.
+/// Your expected results.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Prediction {
     /// After it was killed during the write.
@@ -47,8 +47,8 @@ pub fn predict() -> Prediction {
     Prediction {
         // The node ignores the temporary file, and the old file is complete.
         kill_while_writing: Start::KnowsTerm7,
-        // The operating system has the new name, and keeps running. Only a power failure could undo
-        // the rename.
+        // The operating system has recorded the rename and keeps running. Only a power failure
+        // could undo it.
         kill_after_the_rename: Start::KnowsTerm8,
         // A file that exists is never treated as missing.
         zeros: Start::Refuses,

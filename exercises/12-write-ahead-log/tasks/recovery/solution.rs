@@ -32,14 +32,14 @@ pub fn recover(file: &[u8]) -> Result<Log, Damaged> {
     }
 }
 
-/// Whether the bytes after the last valid record are empty or a torn write.
+/// Whether the bytes after the last valid record are only unused space or a torn write.
 fn may_be_dropped(rest: &[u8]) -> bool {
     let mut later = (0..rest.len()).step_by(SECTOR);
     if later.any(|at| record_at(rest, at).is_some()) {
         // The next record was written only after this one was durable.
         return false;
     }
-    // If the first sector is not valid, it must be missing.
+    // Without a valid header, this is a torn write only if the first sector is all zeros.
     let length = length_at(rest, 0).unwrap_or(SECTOR).min(rest.len());
     let mut sectors = rest[..length].chunks(SECTOR);
     rest.is_empty() || sectors.any(is_zero)

@@ -16,7 +16,7 @@
 //!    not fit, so the calculator refuses it. Again, node 1 is killed before it answers. Before the
 //!    client repeats the request with the same key, somebody else subtracts 10.
 //!
-//! Predict the value at the end. The tests do all of this with three nodes, and compare.
+//! Predict the final value. The tests run each case on three nodes and check your prediction.
 
 /// The value that you expect at the end of each case.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -43,7 +43,7 @@ pub fn predict() -> Prediction {
         with_a_key: 15,
         // The key belongs to another command, so the retry is refused.
         another_number: 15,
-        // The refusal is the answer to this key, although the sum would fit now.
+        // The stored answer for this key is the refusal, even though the sum would now fit.
         refused: 0,
     }
 }

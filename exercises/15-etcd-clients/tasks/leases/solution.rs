@@ -1,16 +1,16 @@
 //! Extend: leases that end on the leader's decision.
 //!
-//! Only the leader looks at its clock. When a lease expires, the leader announces the expiry, and
-//! then ends the lease. Both steps are commands in the log. Meanwhile, other commands may get into
-//! the log:
+//! Only the leader checks its clock. When a lease expires, the leader announces the expiry, and
+//! then ends the lease. Both steps are commands in the log. Other commands may be appended between
+//! the two:
 //!
 //! - The client may renew the lease after the announcement. Then the lease must not end.
 //! - There may be a new leader, which resets every lease to its full TTL. Nothing that an earlier
 //!   leader has announced or ended may have an effect after that.
 //!
-//! `apply` runs on every member, so it may use nothing but the state and the command. It already
-//! handles the commands of clients. Add the three commands of the leader, and adapt the existing
-//! code where necessary.
+//! `apply` runs on every member, so it may use only the state and the command. It already handles
+//! the client commands. Add the leader's three commands, and adapt the existing code where
+//! necessary.
 
 use std::collections::BTreeSet;
 
@@ -20,7 +20,7 @@ pub type LeaseId = i64;
 /// A command in the log.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Command {
-    /// A client creates a lease. If there is one with this id, nothing happens.
+    /// A client creates a lease. If the id is already in use, nothing happens.
     Grant(LeaseId),
     /// A client renews its lease.
     Renew(LeaseId),

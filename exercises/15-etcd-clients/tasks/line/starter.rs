@@ -4,7 +4,7 @@
 //! oldest key has the lock. When it deletes its key, or its lease ends, the next client gets the
 //! lock.
 //!
-//! A client reads all the keys of the lock. Then it has to know whether it has the lock, and if
+//! A client reads all the keys of the lock. It must then decide whether it has the lock and, if
 //! not, which key it should watch. When the watched key is deleted, it reads the keys again.
 //!
 //! A hundred clients may wait for a lock. When it is released, only one of them should wake up.

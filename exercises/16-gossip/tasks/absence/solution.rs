@@ -1,10 +1,10 @@
 //! Write: when is a member lost?
 //!
-//! While a node is the leader, it looks at each member from time to time. A member is *away* if
+//! While a node is the leader, it checks each member periodically. A member is *away* if
 //! gossip says that it is gone, and it does not answer the leader either. It is *lost* once the
 //! leader has seen it away for at least `limit` seconds without interruption.
 //!
-//! A node may lose its leadership, and win it again in a later term. It observes nothing in between.
+//! A node may lose leadership and regain it in a later term. It observes nothing in between.
 
 /// What the leader sees at one moment.
 #[derive(Clone, Copy, Debug)]

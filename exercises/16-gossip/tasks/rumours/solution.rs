@@ -10,12 +10,12 @@
 //! | `repeated` | alive 1, suspected 0, suspected 0, suspected 0 |
 //! | `too_late` | suspected 0, gone 0, alive 1 |
 //!
-//! The tests give the rumours to `foca`, the chapter's implementation of SWIM, and compare.
+//! The tests feed the rumours to `foca`, the chapter's SWIM library, and check your prediction.
 
 /// What one node believes about another.
 #[derive(Clone, Copy, Debug)]
 pub enum Belief {
-    /// There is no reason to doubt it.
+    /// It is not suspected of having failed.
     Alive,
     /// It has missed a ping.
     Suspected,
@@ -30,7 +30,7 @@ pub struct Prediction {
     pub same: Belief,
     /// After suspected 0, alive 1.
     pub newer: Belief,
-    /// After alive 1, and three times suspected 0.
+    /// After alive 1, then suspected 0 three times.
     pub repeated: Belief,
     /// After suspected 0, gone 0, alive 1.
     pub too_late: Belief,
@@ -39,7 +39,7 @@ pub struct Prediction {
 /// Your prediction.
 pub fn predict() -> Prediction {
     Prediction {
-        // "Alive 0" was said before the node heard of the suspicion.
+        // "Alive 0" predates the suspicion, so it does not refute it.
         same: Belief::Suspected,
         newer: Belief::Alive,
         // Incarnation 1 has already refuted this suspicion.

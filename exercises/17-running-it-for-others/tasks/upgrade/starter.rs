@@ -1,6 +1,6 @@
 //! Extend: automate a rolling upgrade.
 //!
-//! A script calls `next` every second, and restarts the member that it names with the new version.
+//! A script calls `next` every second, and restarts the returned member with the new version.
 //! Choose among the members that still have the old version, by these rules:
 //!
 //! 1. Restart a ready voter only if the other ready voters are a majority of all voters.
@@ -11,7 +11,7 @@
 /// The role of a member. Leaders and followers are voters.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Role {
-    /// The voter that leads.
+    /// The current leader.
     Leader,
     /// Any other voter.
     Follower,

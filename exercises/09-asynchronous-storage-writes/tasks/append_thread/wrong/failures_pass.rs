@@ -19,11 +19,11 @@ pub fn keep_appending(
         group.extend(jobs.try_iter());
         let writes: Vec<_> = group.iter().map(Write::Work).collect();
         if disk.write(&writes).is_err() {
-            // A full disk may have space again for the next one.
+            // A full disk may have space again by the next write.
             continue;
         }
         for message in group.iter().flat_map(AppendWork::messages) {
-            // A message that cannot be sent is like one that gets lost: Raft retries.
+            // Treat a failed send as a lost message: Raft retries.
             let _ = post.send(message.clone());
         }
         for work in group {

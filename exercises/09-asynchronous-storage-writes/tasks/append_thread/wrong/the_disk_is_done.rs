@@ -21,7 +21,7 @@ pub fn keep_appending(
         // The disk has finished, so everything that arrived meanwhile is stored.
         group.extend(jobs.try_iter());
         for message in group.iter().flat_map(AppendWork::messages) {
-            // A message that cannot be sent is like one that gets lost: Raft retries.
+            // Treat a failed send as a lost message: Raft retries.
             let _ = post.send(message.clone());
         }
         for work in group {

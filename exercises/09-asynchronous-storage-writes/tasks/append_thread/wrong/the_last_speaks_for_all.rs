@@ -20,10 +20,10 @@ pub fn keep_appending(
         let writes: Vec<_> = group.iter().map(Write::Work).collect();
         disk.write(&writes)?;
         for message in group.iter().flat_map(AppendWork::messages) {
-            // A message that cannot be sent is like one that gets lost: Raft retries.
+            // Treat a failed send as a lost message: Raft retries.
             let _ = post.send(message.clone());
         }
-        // It covers everything that was handed out before it.
+        // The last acknowledgement covers all earlier items.
         if let Some(last) = group.pop() {
             tell.send(last.done())?;
         }

@@ -10,7 +10,7 @@
 
 use raft_kernel::NodeId;
 
-/// Something that happens.
+/// One step of the scenario.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Step {
     /// The client proposes 5 to node 1.

@@ -27,7 +27,7 @@ impl Backoff {
         } else {
             (self.last * 2).clamp(FIRST, LONGEST)
         };
-        // A few milliseconds more or less.
+        // Add a few milliseconds of jitter.
         self.last.mul_f64(0.99 + chance / 100.0)
     }
 }

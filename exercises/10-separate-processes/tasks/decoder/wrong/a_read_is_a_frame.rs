@@ -9,7 +9,7 @@ pub const LIMIT: usize = 1 << 20;
 /// The version and the length.
 const HEADER: usize = 5;
 
-/// What is wrong with a connection.
+/// A protocol error on a connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Wrong {
     /// A frame starts with an unsupported version.
@@ -21,12 +21,12 @@ pub enum Wrong {
 /// Turns the bytes of one connection into frames.
 #[derive(Debug, Default)]
 pub struct Decoder {
-    /// The bytes of the last call.
+    /// The bytes from the latest call to `push`.
     buffer: Vec<u8>,
 }
 
 impl Decoder {
-    /// Receives these bytes.
+    /// Accepts the next bytes from the connection.
     pub fn push(&mut self, bytes: &[u8]) {
         self.buffer = bytes.to_vec();
     }

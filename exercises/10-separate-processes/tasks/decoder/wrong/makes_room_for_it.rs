@@ -9,7 +9,7 @@ pub const LIMIT: usize = 1 << 20;
 /// The version and the length.
 const HEADER: usize = 5;
 
-/// What is wrong with a connection.
+/// A protocol error on a connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Wrong {
     /// A frame starts with an unsupported version.
@@ -26,7 +26,7 @@ pub struct Decoder {
 }
 
 impl Decoder {
-    /// Receives these bytes.
+    /// Accepts the next bytes from the connection.
     pub fn push(&mut self, bytes: &[u8]) {
         self.buffer.extend_from_slice(bytes);
     }
@@ -47,7 +47,7 @@ impl Decoder {
             return Err(Wrong::TooLong(announced));
         }
         if self.buffer.len() < HEADER + length {
-            // Then the contents need not be moved.
+            // Reserve the space now to avoid reallocating later.
             self.buffer.reserve(length);
             return Ok(None);
         }

@@ -1,4 +1,4 @@
-//! A sum to which every command is added once: it keeps all answers.
+//! A sum that applies each command once. It keeps all answers.
 
 use std::collections::BTreeMap;
 
@@ -18,7 +18,7 @@ pub struct Command {
 pub enum Answer {
     /// The command was applied, and this was the sum after it.
     Sum(u64),
-    /// The command is older than the client's latest one. Nobody waits for this answer.
+    /// The command is older than the client's latest one. The client is no longer waiting for it.
     Late,
 }
 
@@ -30,7 +30,7 @@ pub struct Snapshot {
     answers: BTreeMap<(u64, u64), Answer>,
 }
 
-/// A sum to which every command is added once.
+/// A sum that applies each command once.
 #[derive(Debug, Default)]
 pub struct Sum {
     sum: u64,

@@ -9,7 +9,7 @@
 //!    receives a snapshot up to entry 9.
 //! 4. The connection to the leader breaks before the leader answers.
 //!
-//! Predict what node 3 tells each client. The tests compare with the answers of the chapter's code.
+//! Predict what node 3 tells each client. The tests check this against the chapter's code.
 
 /// What a client is told.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -22,7 +22,7 @@ pub enum Told {
     Unknown,
 }
 
-/// What you expect.
+/// Your expected results.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Prediction {
     /// What the client that proposed 1 learns.

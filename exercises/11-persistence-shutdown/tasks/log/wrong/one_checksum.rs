@@ -1,5 +1,5 @@
-//! An append-only log. Before the contents, each record has their length, 8 bytes, and their
-//! checksum, 4 bytes.
+//! An append-only log. Each record starts with the length of its contents (8 bytes) and their
+//! checksum (4 bytes).
 
 /// The length of the header, in bytes.
 const HEADER: usize = 12;
@@ -30,7 +30,7 @@ pub fn record(contents: &[u8]) -> Vec<u8> {
     record
 }
 
-/// Reads a file of records, of which the last may be incomplete.
+/// Reads a file of records. The last record may be incomplete.
 pub fn read(file: &[u8]) -> Result<Log, Damaged> {
     let (mut records, mut end) = (Vec::new(), 0);
     loop {
@@ -50,12 +50,12 @@ pub fn read(file: &[u8]) -> Result<Log, Damaged> {
     Ok(Log { records, end })
 }
 
-/// Returns this many bytes, if they are there.
+/// Returns the first `length` bytes, or `None` if there are too few.
 fn first(bytes: &[u8], length: u64) -> Option<&[u8]> {
     bytes.get(..usize::try_from(length).ok()?)
 }
 
-/// Removes the bytes of a number from the start, if they are there.
+/// Consumes the first `N` bytes of `rest`, or returns `None` if there are too few.
 fn take<const N: usize>(rest: &mut &[u8]) -> Option<[u8; N]> {
     let (taken, after) = rest.split_first_chunk()?;
     *rest = after;

@@ -36,7 +36,7 @@ pub fn record(contents: &[u8]) -> Vec<u8> {
     record
 }
 
-/// Reads a file of records, of which the last may be incomplete.
+/// Reads a file of records. The last record may be incomplete.
 pub fn read(file: &[u8]) -> Result<Log, Damaged> {
     let (mut records, mut end) = (Vec::new(), 0);
     loop {
@@ -49,7 +49,7 @@ pub fn read(file: &[u8]) -> Result<Log, Damaged> {
         if crc32fast::hash(&length) != u32::from_le_bytes(of_length) {
             break;
         }
-        // The length is right, so a shorter record is an incomplete append.
+        // The length is verified, so a truncated record means an incomplete append.
         let Some(contents) = first(rest, u64::from_le_bytes(length)) else {
             break;
         };
@@ -62,12 +62,12 @@ pub fn read(file: &[u8]) -> Result<Log, Damaged> {
     Ok(Log { records, end })
 }
 
-/// Returns this many bytes, if they are there.
+/// Returns the first `length` bytes, or `None` if there are too few.
 fn first(bytes: &[u8], length: u64) -> Option<&[u8]> {
     bytes.get(..usize::try_from(length).ok()?)
 }
 
-/// Removes the bytes of a number from the start, if they are there.
+/// Consumes the first `N` bytes of `rest`, or returns `None` if there are too few.
 fn take<const N: usize>(rest: &mut &[u8]) -> Option<[u8; N]> {
     let (taken, after) = rest.split_first_chunk()?;
     *rest = after;

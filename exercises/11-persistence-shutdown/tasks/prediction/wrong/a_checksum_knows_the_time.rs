@@ -11,23 +11,23 @@
 //! 5. **`an_old_copy`**: Everything went well. Then somebody restores a copy of the file from
 //!    before the vote in term 8.
 //!
-//! Predict how the node starts the next time. The tests do all of this to the files of the
-//! chapter's node, start it, and compare.
+//! Predict how the node starts the next time. The tests recreate each case in the files of the
+//! chapter's node, start it, and check your prediction.
 
 /// How a node starts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Start {
-    /// It knows its vote in term 8.
+    /// It remembers its vote in term 8.
     KnowsTerm8,
-    /// It knows its vote in term 7, but not the one in term 8.
+    /// It remembers its vote in term 7, but not the one in term 8.
     KnowsTerm7,
     /// It starts as a new node that has never voted.
     BeginsAnew,
-    /// It does not start, and gives the reason.
+    /// It refuses to start, and reports why.
     Refuses,
 }
 
-/// What you expect.
+/// Your expected results.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Prediction {
     /// After it was killed during the write.

@@ -10,7 +10,7 @@ const TEMPORARY: &str = "node.raft.tmp";
 
 /// Replaces the content of [`FILE`] with these bytes.
 pub fn replace(disk: &mut Disk, bytes: &[u8]) -> Result<(), Failed> {
-    // If a crash has left such a file, this empties it.
+    // This truncates any temporary file left by an earlier crash.
     disk.create(TEMPORARY)?;
     disk.write(TEMPORARY, bytes)?;
     disk.rename(TEMPORARY, FILE)?;

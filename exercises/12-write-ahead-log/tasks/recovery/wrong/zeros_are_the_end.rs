@@ -1,4 +1,4 @@
-//! Where the zeros begin, the log ends.
+//! The log ends where the zeros begin.
 
 use crate::format::{SECTOR, is_zero, length_at, record_at};
 

@@ -14,7 +14,7 @@ pub struct Segment {
 pub struct Snapshot {
     /// The index of the last entry that it contains.
     pub index: u64,
-    /// Whether it is completely on the disk. If not, it is still being written.
+    /// Whether it has been fully written to disk. If not, it is still being written.
     pub is_durable: bool,
 }
 

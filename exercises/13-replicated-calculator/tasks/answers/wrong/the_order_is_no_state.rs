@@ -23,7 +23,7 @@ use serde::{Deserialize, Serialize};
 /// How many requests the calculator remembers.
 pub const LIMIT: usize = 100;
 
-/// A request of a client.
+/// A client request.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Request {
     /// The idempotency key that the client chose for this request.
@@ -32,7 +32,7 @@ pub struct Request {
     pub command: Command,
 }
 
-/// The answer of the calculator.
+/// The result of a calculator command.
 pub type Answer = Result<i64, Overflow>;
 
 /// A calculator that remembers its answers.

@@ -9,9 +9,9 @@
 //! - All guests in the raffle have the same chance.
 //! - The winner leaves the raffle. If the raffle is empty, nobody wins.
 //!
-//! [`Command::draw`] runs once, on the node that was asked. `apply` runs on every node, and runs
-//! again when a node restarts and replays its log. A node may also start from a snapshot, which is
-//! the serialized `Raffle`.
+//! [`Command::draw`] runs once, on the node that receives the request. `apply` runs on every node,
+//! and runs again when a node restarts and replays its log. A node may also start from a snapshot,
+//! which is the serialized `Raffle`.
 
 use std::collections::HashSet;
 use std::hash::{BuildHasher, RandomState};
@@ -19,7 +19,7 @@ use std::hash::{BuildHasher, RandomState};
 use raft_node::StateMachine;
 use serde::{Deserialize, Serialize};
 
-/// What the nodes agree on.
+/// A command in the replicated log.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum Command {
     /// Enters a guest.
@@ -66,7 +66,7 @@ impl StateMachine for Raffle {
     }
 }
 
-/// A random number, different in each call.
+/// Returns a new random number on each call.
 fn random() -> u64 {
     RandomState::new().hash_one(0)
 }

@@ -4,8 +4,8 @@
 //! and more space. After a compaction at revision `at`, clients can read only `at` and later
 //! revisions. So some changes are not needed any more.
 //!
-//! The store deletes them in the background, one after the other, while clients continue to read.
-//! It may be stopped at any time, and may never get to the rest.
+//! The store deletes them in the background, one at a time, while clients continue to read.
+//! It may be stopped at any point and never finish.
 
 use std::collections::BTreeMap;
 

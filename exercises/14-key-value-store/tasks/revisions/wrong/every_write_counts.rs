@@ -12,9 +12,9 @@
 //! ```
 //!
 //! Line 4 is a transaction without comparisons, so it always writes both keys. Predict the numbers
-//! below. The tests run the commands, and compare.
+//! below. The tests run the commands and check your prediction.
 
-/// What you expect.
+/// Your expected results.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Prediction {
     /// The revision of the store after line 2.

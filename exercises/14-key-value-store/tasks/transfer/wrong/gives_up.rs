@@ -51,7 +51,7 @@ fn set(account: &KeyValue, balance: i64) -> Operation {
     })
 }
 
-/// Holds if nobody has written the account since it was read.
+/// A comparison that holds if the account has not been modified since it was read.
 fn unchanged(account: &KeyValue) -> Compare {
     Compare {
         keys: Keys::one(account.key.clone()),

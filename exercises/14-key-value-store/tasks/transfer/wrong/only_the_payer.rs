@@ -28,7 +28,7 @@ pub fn transfer(client: &mut dyn Client, from: &str, to: &str, amount: i64) -> b
             return false;
         }
         let txn = Txn {
-            // Bob's balance only increases.
+            // The payee's balance only increases.
             compare: vec![unchanged(&payer)],
             success: vec![
                 set(&payer, balance(&payer) - amount),
@@ -57,7 +57,7 @@ fn set(account: &KeyValue, balance: i64) -> Operation {
     })
 }
 
-/// Holds if nobody has written the account since it was read.
+/// A comparison that holds if the account has not been modified since it was read.
 fn unchanged(account: &KeyValue) -> Compare {
     Compare {
         keys: Keys::one(account.key.clone()),

@@ -8,7 +8,7 @@ pub type LeaseId = i64;
 /// A command in the log.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Command {
-    /// A client creates a lease. If there is one with this id, nothing happens.
+    /// A client creates a lease. If the id is already in use, nothing happens.
     Grant(LeaseId),
     /// A client renews its lease.
     Renew(LeaseId),

@@ -1,4 +1,4 @@
-//! Looks only at the keys of others.
+//! Does not check that the client's own key still exists.
 
 /// The key of a client that wants the lock.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -1,4 +1,4 @@
-//! Compares the revisions of the last change.
+//! Orders the keys by their last modification instead of their creation.
 
 /// The key of a client that wants the lock.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -6,7 +6,7 @@
 //! |---|---|
 //! | 2 | put `color` = blue |
 //! | 3 | put `size` = 7 |
-//! | | the program reads all settings; the answer says revision 3 |
+//! | | the program reads all settings; the response reports revision 3 |
 //! | 4 | put `color` = green |
 //! | 5 | delete `size` |
 //! | | the program starts its watch |
@@ -14,7 +14,7 @@
 //!
 //! There are five cases, which differ in the revision at which the watch begins:
 //!
-//! 1. **`from_now`**: The program does not name a revision.
+//! 1. **`from_now`**: The program does not specify a revision.
 //! 2. **`from_next`**: It watches from revision 4, the first revision after its read.
 //! 3. **`from_read`**: It watches from revision 3, the revision of its read.
 //! 4. **`compacted`**: As in case 2, but before the watch starts, somebody compacts the store at
@@ -22,8 +22,8 @@
 //! 5. **`at_compacted`**: The store is compacted at revision 5, and the program watches from
 //!    revision 5 on.
 //!
-//! How many changes does the watch report, up to revision 6? The tests do all of this with the
-//! store of chapter 14, and compare.
+//! How many changes does the watch report, up to revision 6? The tests run each case on the
+//! store from chapter 14 and check your prediction.
 
 /// The number of changes that you expect in each case. `None` means that the watch ends with an
 /// error.

@@ -1,4 +1,4 @@
-//! Assumes that a member that gossip calls gone has failed.
+//! Assumes that a member has failed if gossip reports it as gone.
 
 /// What the leader sees at one moment.
 #[derive(Clone, Copy, Debug)]

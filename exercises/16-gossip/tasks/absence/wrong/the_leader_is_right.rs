@@ -1,4 +1,4 @@
-//! Assumes that a member that the leader cannot reach has failed.
+//! Assumes that a member has failed if the leader cannot reach it.
 
 /// What the leader sees at one moment.
 #[derive(Clone, Copy, Debug)]

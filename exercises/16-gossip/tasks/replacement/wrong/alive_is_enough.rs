@@ -1,11 +1,11 @@
 //! Assumes that any learner that answers can take over.
 
-/// The leader's opinion of a member.
+/// A member's health, as seen by the leader.
 #[derive(Clone, Copy, Debug)]
 pub enum Health {
     /// It answers, and has caught up.
     Ready,
-    /// It answers, but lacks much of the log.
+    /// It answers, but its log is far behind.
     Behind,
     /// It has been away for a short time.
     Away,
@@ -24,7 +24,7 @@ pub struct Member {
     pub health: Health,
 }
 
-/// Returns the ids of the voter to replace and of the learner that gets its vote, or `None` if
+/// Returns the ids of the voter to replace and of the learner to promote, or `None` if
 /// nothing should change.
 pub fn replacement(voters: &[Member], learners: &[Member]) -> Option<(u64, u64)> {
     let is_lost = |member: &&Member| matches!(member.health, Health::Lost);

@@ -3,7 +3,7 @@
 /// What one node believes about another.
 #[derive(Clone, Copy, Debug)]
 pub enum Belief {
-    /// There is no reason to doubt it.
+    /// It is not suspected of having failed.
     Alive,
     /// It has missed a ping.
     Suspected,
@@ -18,7 +18,7 @@ pub struct Prediction {
     pub same: Belief,
     /// After suspected 0, alive 1.
     pub newer: Belief,
-    /// After alive 1, and three times suspected 0.
+    /// After alive 1, then suspected 0 three times.
     pub repeated: Belief,
     /// After suspected 0, gone 0, alive 1.
     pub too_late: Belief,

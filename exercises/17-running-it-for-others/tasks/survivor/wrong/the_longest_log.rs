@@ -11,8 +11,8 @@ pub struct Survivor {
     pub commit: usize,
 }
 
-/// Returns the id of the chosen survivor and the number of entries to keep, or `None` if there is no
-/// survivor.
+/// Returns the id of the chosen survivor and the number of entries to keep, or `None` if there are
+/// no survivors.
 pub fn choose(survivors: &[Survivor]) -> Option<(u64, usize)> {
     let best = survivors.iter().max_by_key(|it| it.terms.len())?;
     Some((best.id, best.terms.len()))

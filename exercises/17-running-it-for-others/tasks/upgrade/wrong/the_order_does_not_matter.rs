@@ -3,7 +3,7 @@
 /// The role of a member. Leaders and followers are voters.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Role {
-    /// The voter that leads.
+    /// The current leader.
     Leader,
     /// Any other voter.
     Follower,
