@@ -20,7 +20,8 @@ pub trait Client {
     fn txn(&mut self, txn: Txn) -> bool;
 }
 
-/// Moves an amount from one account to another. Returns `false` if there is not enough money.
+/// Moves a positive amount between two different accounts. Returns `false` if there is not enough
+/// money.
 pub fn transfer(client: &mut dyn Client, from: &str, to: &str, amount: i64) -> bool {
     todo!("transfer: what must still be true when the store writes the new balances?")
 }

@@ -38,7 +38,15 @@ pub fn next(members: &[Member]) -> Option<u64> {
         return None;
     }
     let old = members.iter().filter(|it| !it.is_upgraded);
-    let chosen = old.min_by_key(|it| (it.is_ready, it.role == Role::Leader))?;
+    // Learners come before followers, because a learner can be restarted even if no voter can.
+    let order = |it: &&Member| {
+        (
+            it.is_ready,
+            it.role == Role::Leader,
+            it.role != Role::Learner,
+        )
+    };
+    let chosen = old.min_by_key(order)?;
     let voters = members.iter().filter(|it| it.role != Role::Learner);
     let others = voters
         .clone()
