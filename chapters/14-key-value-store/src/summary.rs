@@ -2,7 +2,7 @@
 //!
 //! A put needs the `create_revision`, the `version` and the `lease` of the key that it overwrites,
 //! but not the old value. In a large store, reading these numbers from the table of changes means
-//! waiting for the disk. A summary consists of five numbers and typically takes 5 to 20 bytes, so
+//! waiting for the disk. A summary consists of five numbers and takes as little as 5 bytes, so
 //! the summaries of millions of keys fit in the cache.
 //!
 //! A row of the table [`SUMMARIES`] is a block of up to [`BLOCK`] summaries, in the order of their
