@@ -86,7 +86,7 @@ impl State {
         let mut known = std::iter::once(&dummy).chain(&self.entries);
         if !known.any(|id| *id == snapshot) {
             return Some(format!(
-                "invariant 5: entry {} has term {} in the snapshot, but not in the log",
+                "invariant 5: entry {} has term {} in the snapshot, but another term in the log",
                 snapshot.index, snapshot.term
             ));
         }

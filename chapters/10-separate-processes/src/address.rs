@@ -1,8 +1,8 @@
 //! The address of a node: `HOST:PORT`.
 //!
 //! Every [`Address`] is well-formed and short, wherever it comes from. It is checked when it is
-//! parsed from the command line and when it is decoded, because addresses from other nodes appear
-//! in the log and on the screen.
+//! parsed from the command line and when it is decoded. Addresses from other nodes are stored in
+//! the Raft log and printed, so they must not be long or contain control characters.
 
 use std::fmt;
 use std::net::IpAddr;

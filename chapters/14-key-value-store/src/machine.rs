@@ -23,8 +23,9 @@ impl Machine for Store {
     }
 
     /// Only a put counts as quick: a transaction, a deletion or a lease revocation may affect all
-    /// keys. The node applies quick commands in its own task. If a put turns out to be slow because
-    /// it has to read from the disk, the node uses its state machine thread for a while.
+    /// keys. The node applies quick commands directly, without a switch to its state machine
+    /// thread. If a put turns out to be slow because it has to read from the disk, the node uses
+    /// that thread for a while.
     fn is_quick(&self, command: &Command) -> bool {
         matches!(command, Command::Put(_))
     }
@@ -57,8 +58,8 @@ impl Machine for Store {
     }
     // ANCHOR_END: machine
 
-    /// Only after a save can the store free the disk space that compacted changes occupy, and the
-    /// memory that full layers occupy.
+    /// The store needs a save before it can free the disk space of compacted changes, or the memory
+    /// of full layers.
     fn wants_save(&self) -> bool {
         self.compacted() != self.saved_compaction || self.state().layers.len() > MAX_LAYERS
     }

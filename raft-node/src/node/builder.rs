@@ -118,8 +118,8 @@ impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
 
     /// Joins the cluster through the member at this address. Can be called for several members,
     /// which are tried in turn. If this method is never called, a new node bootstraps a cluster. A
-    /// node that is already a member needs this setting only if all other members have changed
-    /// address. The node then asks the member at this address for the new addresses.
+    /// node that is already a member needs this setting only if all other members have moved.
+    /// The node then asks the given member where the others are.
     pub fn join(mut self, address: impl Into<String>) -> Self {
         self.join.push(address.into());
         self
@@ -142,9 +142,10 @@ impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
         self
     }
 
-    /// Keeps the node from requesting promotion to voter, except to [`replace`](Builder::replace) a
-    /// member. A new node stays a learner until the leader promotes it with
-    /// [`reconfigure`](crate::Node::reconfigure). A node that is already a voter keeps its vote.
+    /// Keeps the node from requesting promotion to voter, unless it
+    /// [replaces](Builder::replace) a member. A new node stays a learner until the leader promotes
+    /// it with [`reconfigure`](crate::Node::reconfigure). A node that is already a voter keeps its
+    /// vote.
     pub fn stay_learner(mut self) -> Self {
         self.asks_for_vote = false;
         self

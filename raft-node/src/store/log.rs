@@ -35,8 +35,9 @@ pub trait LogStore: Send + 'static {
     /// entry `last`, which is covered by a durable snapshot.
     fn begin_after(&mut self, last: EntryId) -> Result<(), StoreError>;
 
-    /// Frees the space of the entries up to `index`, which a snapshot or saved state covers. Some
-    /// of these entries may be kept if that is more efficient.
+    /// Frees the space of the entries up to `index`. These entries are already covered by a
+    /// snapshot, or by the state machine's own files. Some of them may be kept if that is more
+    /// efficient.
     fn compact(&mut self, index: Index) -> Result<(), StoreError>;
 }
 
@@ -46,7 +47,7 @@ pub trait LogReader: Clone + Send + 'static {
     /// starts at index 1.
     fn before_first(&self) -> EntryId;
 
-    /// The index of the last entry, or the index just before the start of the log if it is empty.
+    /// The index of the last entry. For an empty log, this is the index just before its start.
     fn last_index(&self) -> Index;
 
     /// The term at `index`, if that index is in the log or immediately precedes the log.

@@ -12,7 +12,7 @@ use super::property::{Property, demand};
 use super::witness::Node;
 use super::{Verdict, place};
 
-/// Checks the entries up to `index`, which the node `id` is the first to commit. The node may have
+/// Runs when node `id` commits the entries up to `index` before any other node. The node may have
 /// switched to another configuration after the commit, so the check accepts a majority of any
 /// configuration that the node has used since its last `Ready`.
 pub(super) fn check(ledger: &Ledger, nodes: &[Node], id: NodeId, index: Index) -> Verdict {
