@@ -128,7 +128,10 @@ impl fmt::Display for Action {
                 )
             }
             Action::Compact { on, keep } => {
-                write!(f, "{on} takes a snapshot and keeps {keep} of its entries")
+                write!(
+                    f,
+                    "{on} takes a snapshot and keeps {keep} of the covered entries"
+                )
             }
             Action::Crash {
                 on,

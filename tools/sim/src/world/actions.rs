@@ -240,7 +240,9 @@ impl World<'_> {
         let (index, data) = (machine.applied, machine.snapshot_data());
         if server.disk.compact(index, &machine.conf_state, &data, keep) {
             self.story.node(self.now, id, || {
-                format!("has taken a snapshot up to {index} and keeps {keep} of its entries")
+                format!(
+                    "has taken a snapshot up to {index} and keeps {keep} of the covered entries"
+                )
             });
         }
     }
