@@ -16,17 +16,19 @@ LEADER = b"examples/python/election"
 # ANCHOR: campaign
 async def campaign(client, name):
     """Waits until this candidate is elected, and returns its lease."""
-    # A real candidate calls `refresh()` regularly while it runs.
-    lease = await client.lease(10)
     txn = client.transactions
     while True:
+        # Each attempt needs a new lease, because an earlier one may expire during the wait.
+        lease = await client.lease(10)
         elected, found = await client.transaction(
             compare=[txn.create(LEADER) == 0],
             success=[txn.put(LEADER, name, lease=lease)],
             failure=[txn.get(LEADER)],
         )
         if elected:
+            # To stay in office, the leader must call `lease.refresh()` regularly.
             return lease
+        await lease.revoke()
         # Wait until this key is deleted. Watch from just after the revision we saw.
         _, leader = found[0][0]
         changes = await client.watch(LEADER, start_revision=leader.mod_revision + 1)
