@@ -32,9 +32,16 @@ mod tests {
     /// `cargo sim-node` runs many more seeds.
     #[test]
     fn no_seed_violates_a_guarantee() {
+        let run = |seeds: std::ops::Range<u64>| -> Vec<_> {
+            seeds.map(|seed| (seed, super::run(seed, false))).collect()
+        };
+        // Use two threads, because this test takes longer than all the others together.
+        let second_half = std::thread::spawn(move || run(30..60));
+        let mut results = run(0..30);
+        results.extend(second_half.join().expect("no run panics"));
         let mut tally = super::Tally::default();
-        for seed in 0..60 {
-            match super::run(seed, false) {
+        for (seed, result) in results {
+            match result {
                 Ok(run) => tally.add(&run),
                 Err(broken) => panic!("{broken}\nreplay: cargo sim-node --seed {seed} --trace"),
             }
