@@ -171,12 +171,14 @@ impl fmt::Display for Event {
                 write!(f, "{verb} node {candidate} its {what} for term {term}")
             }
             Event::CountedVotes { granted, refused } => {
-                write!(f, "has {granted} votes and {refused} refusals")
+                let votes = if *granted == 1 { "vote" } else { "votes" };
+                let refusals = if *refused == 1 { "refusal" } else { "refusals" };
+                write!(f, "has {granted} {votes} and {refused} {refusals}")
             }
             Event::IgnoredCandidate { candidate } => {
                 write!(
                     f,
-                    "ignored candidate {candidate}, since it hears from a leader"
+                    "ignored candidate {candidate}, because the leader is still active"
                 )
             }
             Event::LearnedCommit { from, index } => {
@@ -185,7 +187,9 @@ impl fmt::Display for Event {
                     "learned from node {from} that index {index} is committed"
                 )
             }
-            Event::LostQuorum => f.write_str("has not heard from a majority, steps down"),
+            Event::LostQuorum => {
+                f.write_str("steps down, because it has not heard from a majority")
+            }
             Event::StorageStalled { ticks } => {
                 write!(f, "storage has acknowledged no write for {ticks} ticks")
             }
@@ -208,10 +212,10 @@ impl fmt::Display for Event {
                     ProgressState::Replicate => "replicates to",
                     ProgressState::Snapshot => "waits for a snapshot to reach",
                 };
-                write!(f, "{way} {follower}, next index {next}")
+                write!(f, "{way} node {follower}, next index {next}")
             }
             Event::SentSnapshot { follower, index } => {
-                write!(f, "sent {follower} a snapshot up to index {index}")
+                write!(f, "sent node {follower} a snapshot up to index {index}")
             }
             Event::RestoredSnapshot { index, term } => {
                 write!(f, "restored a snapshot up to index {index} of term {term}")
@@ -232,15 +236,15 @@ impl fmt::Display for Event {
                 write!(f, "ignored a late acknowledgement of index {index}")
             }
             Event::TransferStarted { transferee } => {
-                write!(f, "transfers its leadership to {transferee}")
+                write!(f, "transfers its leadership to node {transferee}")
             }
             Event::TransferAborted { transferee } => {
                 write!(
                     f,
-                    "is no longer transferring its leadership to {transferee}"
+                    "is no longer transferring its leadership to node {transferee}"
                 )
             }
-            Event::ForgotLeader { leader } => write!(f, "forgot its leader {leader}"),
+            Event::ForgotLeader { leader } => write!(f, "forgot its leader, node {leader}"),
         }
     }
 }

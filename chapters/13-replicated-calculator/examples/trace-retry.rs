@@ -85,7 +85,7 @@ fn tell(out: &mut Vec<u8>) -> Result<()> {
     story.nodes.kill(1)?;
     story.nodes.lose();
     story.set_time();
-    let what = "node 1 is killed before it answers, and all messages under way are lost";
+    let what = "node 1 is killed before it answers, and all messages in flight are lost";
     story.trace.cluster(what)?;
     story.trace.stops(1)?;
 

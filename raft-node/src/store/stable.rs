@@ -256,7 +256,9 @@ mod tests {
                     random & 1 == 1
                 };
                 let after = directory.after_crash(Fate::Chosen(&mut choose));
-                let found = StableFile::open(after).expect("no crash is damage").load();
+                let found = StableFile::open(after)
+                    .expect("a crash does no damage")
+                    .load();
                 let found = found.expect("it can be read");
                 assert!(
                     found == saved || found == tried,

@@ -104,7 +104,7 @@ fn a_time_is_an_integer_or_has_two_decimals() {
     assert_eq!(times, [700, 1240].map(Time::from_hundredths));
 }
 
-/// Checks that these messages are parsed correctly, and begin with their name.
+/// Checks that these messages are parsed correctly, and that each begins with its name.
 #[track_caller]
 fn are_parsed<const N: usize>(bodies: [(MessageBody, &str); N]) {
     for (body, expected) in bodies {

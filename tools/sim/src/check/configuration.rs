@@ -68,7 +68,7 @@ pub(super) fn check_candidate(node: &Node, id: NodeId) -> Verdict {
     let unapplied = node.log.changes_after(node.configured);
     demand(unapplied <= 1, Property::Configuration, || {
         format!(
-            "n{id} stands for election under the configuration as of index {}, though its log has \
+            "n{id} campaigns with the configuration as of index {}, although its log has \
              {unapplied} later changes",
             node.configured
         )

@@ -263,7 +263,7 @@ impl World<'_> {
             if until < Moment::MAX {
                 format!("its disk hangs for {} ticks", Ticks(lasting))
             } else {
-                "its disk hangs for good".to_owned()
+                "its disk hangs permanently".to_owned()
             }
         });
     }

@@ -180,7 +180,7 @@ impl World<'_> {
         };
         if let Err(error) = outcome {
             if error.is_fatal() {
-                return Err(stopped(id, "go on", &error));
+                return Err(stopped(id, "continue", &error));
             }
             self.story.node(now, id, || error.to_string());
         }

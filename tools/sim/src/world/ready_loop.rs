@@ -33,7 +33,9 @@ impl World<'_> {
                     Ok(())
                 };
             };
-            let ready = node.ready().map_err(|error| stopped(id, "go on", &error))?;
+            let ready = node
+                .ready()
+                .map_err(|error| stopped(id, "continue", &error))?;
             self.checks.ready(id, &ready)?;
             self.answer_reads(id, &ready)?;
             if self.servers[place(id)].settings.asynchronous {
@@ -88,7 +90,7 @@ impl World<'_> {
         self.apply(id, &ready.apply.entries)?;
         if let Some(node) = &mut self.server(id).node {
             node.advance(ready)
-                .map_err(|error| stopped(id, "go on", &error))?;
+                .map_err(|error| stopped(id, "continue", &error))?;
         }
         self.handle_events(id)
     }
@@ -165,7 +167,7 @@ impl World<'_> {
         }
         if let (Some(node), Some(ack)) = (&mut server.node, server.acks.pop_front()) {
             node.appended(ack)
-                .map_err(|error| stopped(id, "go on", &error))?;
+                .map_err(|error| stopped(id, "continue", &error))?;
         }
         self.handle_events(id)?;
         self.after_input(id)
@@ -184,7 +186,7 @@ impl World<'_> {
         self.apply(id, &work.entries)?;
         if let Some(node) = &mut self.server(id).node {
             node.applied(work.done())
-                .map_err(|error| stopped(id, "go on", &error))?;
+                .map_err(|error| stopped(id, "continue", &error))?;
         }
         self.handle_events(id)?;
         self.after_input(id)

@@ -49,8 +49,8 @@ impl Waiting {
             let fate = if (caller.term, caller.index) == (entry.term, entry.index) {
                 Fate::Applied
             } else if caller.index <= entry.index || caller.term < entry.term {
-                // Either its index is taken, or any future entry at that index will have a higher
-                // term.
+                // Another entry has the caller's index, or will have it: all later entries have a
+                // higher term than the caller's.
                 Fate::Lost
             } else {
                 return true;
