@@ -81,9 +81,7 @@ impl Advice {
         } else {
             "The files mention no later entry".to_owned()
         };
-        format!(
-            "create a new cluster and propose the sum as of entry {index}, which is {sum}. {later}."
-        )
+        format!("create a new cluster and propose {sum} (the sum after entry {index}). {later}.")
     }
 }
 

@@ -190,7 +190,7 @@ fn other_damage_is_found_too() {
     assert_eq!(code, Some(1));
     assert_has(
         &output,
-        &["/vote, byte 0: the data is damaged", "which is 820"],
+        &["/vote, byte 0: the data is damaged", "propose 820 "],
     );
     fs::remove_file(vote.join("vote")).expect("it is there");
     let (code, output, _) = check(&vote);
