@@ -172,9 +172,9 @@ impl Progress {
     // ANCHOR_END: sent_entries
 
     /// Returns `true` if `commit` must be sent to the follower immediately, instead of with the
-    /// next message. A new commit index must be sent immediately as long as `sent_commit` is below
-    /// `urgent` (the highest index whose commit must be announced immediately), or below the index
-    /// that a client of the follower is waiting for.
+    /// next message. That is the case if `commit` is new to the follower, and `sent_commit` is
+    /// below either `urgent` or the index that a client of the follower is waiting for. `urgent`
+    /// is the highest index whose commit must be announced immediately.
     pub(crate) fn lacks_commit(&self, commit: Index, urgent: Index) -> bool {
         commit > self.sent_commit && self.sent_commit < urgent.max(self.awaited_index)
     }

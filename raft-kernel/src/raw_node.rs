@@ -156,7 +156,7 @@ impl<S: Storage> RawNode<S> {
     ///
     /// If a crash can leave a write incomplete (a torn write), call this after every start. If the
     /// write of the initial entries was torn, the node bootstraps again. If that write was
-    /// complete, the call returns an error that says that the node is already bootstrapped.
+    /// complete, the call returns [`Error::AlreadyBootstrapped`].
     ///
     /// # Errors
     /// Returns [`Error::AlreadyBootstrapped`] if the node already has a term, a vote, or entries

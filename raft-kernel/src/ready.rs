@@ -151,7 +151,7 @@ impl AppendWork {
         self.acknowledge()
     }
 
-    /// Like [`done`](AppendWork::done), but does not move the work, which is large.
+    /// Like [`done`](AppendWork::done), but borrows `self`, which is expensive to move.
     #[inline]
     pub(crate) fn acknowledge(&mut self) -> AppendAck {
         let mut to_self = std::mem::take(&mut self.responses);
@@ -254,7 +254,7 @@ impl ApplyWork {
         self.acknowledge()
     }
 
-    /// Like [`done`](ApplyWork::done), but only borrows the work, which is a part of a `Ready`.
+    /// Like [`done`](ApplyWork::done), but borrows `self`, so it can stay inside its `Ready`.
     pub(crate) fn acknowledge(&self) -> ApplyAck {
         let payload_bytes = payload_bytes(&self.entries);
         ApplyAck {

@@ -91,8 +91,8 @@ impl<S: Storage> Raft<S> {
         }
     }
 
-    /// Returns the highest index whose commit must be announced to followers immediately. Commits
-    /// of later entries can be announced with the next message.
+    /// Returns a threshold: when an entry up to this index is committed, the followers must be told
+    /// immediately. For later entries, the commit index can wait for the next message.
     fn urgent_commit(&self) -> Index {
         match self.commit_messages {
             CommitMessages::Immediate => Index::MAX,

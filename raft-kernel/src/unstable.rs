@@ -276,7 +276,7 @@ mod tests {
         unstable.accept_in_progress();
         assert!(unstable.next_snapshot().is_none() && unstable.has_snapshot());
         assert_eq!(unstable.stable_snapshot_to(8), None);
-        assert!(unstable.has_snapshot(), "another snapshot was acknowledged");
+        assert!(unstable.has_snapshot(), "snapshot 9 is still unstable");
         assert!(unstable.stable_snapshot_to(9).is_some());
         assert!(!unstable.has_snapshot());
     }

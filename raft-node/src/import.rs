@@ -182,9 +182,9 @@ mod tests {
         };
         let joined = ConfChange::single(Change::AddVoter(2));
         let payloads = [
-            command(&20_i64).expect("it is small"),
+            command(&20_i64).expect("the command is small"),
             conf_change(joined, Some(&member)),
-            command(&3_i64).expect("it is small"),
+            command(&3_i64).expect("the command is small"),
         ];
         let entries = (8..).zip(payloads).map(|(index, payload)| Entry {
             term: 4,
@@ -218,20 +218,20 @@ mod tests {
         let directory = SimulatedDirectory::new();
         directory.write("notes.log", b"not a segment".to_vec());
         write(&directory, data()).expect("the disk works");
-        let (report, log) = read_stopped(&directory).expect("it can be read");
+        let (report, log) = read_stopped(&directory).expect("the log is readable");
         assert!(report.damage.is_none(), "{report:?}");
         assert_eq!((report.before_first.index, report.commit), (7, 9));
         let state = offline::state::<Counter, _>(&directory, &report, &log);
-        let (index, Counter(sum)) = state.expect("all is there");
+        let (index, Counter(sum)) = state.expect("the state can be recovered");
         assert_eq!((index, sum), (10, 123));
         let peers = PeerFile::new(directory.clone()).load();
-        assert_eq!(peers.expect("it can be read")[&2], "b:2");
+        assert_eq!(peers.expect("the peer file is readable")[&2], "b:2");
 
         let refused = write(&directory, data()).expect_err("there is a node");
         assert!(refused.to_string().contains("already contains a node"));
 
         remove(&directory).expect("the disk works");
-        assert_eq!(directory.names().expect("it lists"), ["notes.log"]);
+        assert_eq!(directory.names().expect("listing works"), ["notes.log"]);
         remove(&directory).expect("there is nothing to do");
     }
 }

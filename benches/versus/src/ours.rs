@@ -68,7 +68,7 @@ impl Cluster for Ours {
         self.nodes[0]
             .raft
             .propose(command.freeze())
-            .expect("the leader accepts it");
+            .expect("the leader accepts the command");
     }
 
     fn tick(&mut self) {
@@ -107,7 +107,7 @@ impl Cluster for Ours {
             node.storage
                 .create_snapshot(applied, conf_state, "")
                 .expect("a newer snapshot");
-            node.storage.compact(applied).expect("a longer log");
+            node.storage.compact(applied).expect("the index is valid");
         }
     }
 }

@@ -118,7 +118,7 @@ pub fn parse(args: impl IntoIterator<Item = impl Into<OsString>>) -> Result<Requ
 /// Parses the value of `--seed`.
 ///
 /// # Errors
-/// If it is not an integer from 0 to 2^64-1.
+/// If the value is not an integer from 0 to 2^64-1.
 pub fn seed_of(value: &OsStr) -> Result<u64, UsageError> {
     let wrong = || UsageError::wrong_value("--seed takes an integer from 0 to 2^64-1", value);
     whole_number(value).ok_or_else(wrong)
@@ -127,7 +127,7 @@ pub fn seed_of(value: &OsStr) -> Result<u64, UsageError> {
 /// Parses the value of `option` as a whole number from 0 to `most`.
 ///
 /// # Errors
-/// If it is anything else. The message names the option and the range.
+/// If the value is not such a number. The message names the option and the range.
 pub fn number_up_to(most: u64, option: &str, value: &OsStr) -> Result<u64, UsageError> {
     let number = whole_number(value).filter(|number| *number <= most);
     number.ok_or_else(|| {

@@ -69,7 +69,7 @@ mod tests {
     fn commands_are_kept_in_order() {
         let mut machine = CommandList::default();
         for command in [3, 1, 2] {
-            machine.apply(&[command]).expect("one byte");
+            machine.apply(&[command]).expect("the command is one byte");
         }
         assert_eq!(machine.commands(), [3, 1, 2]);
     }

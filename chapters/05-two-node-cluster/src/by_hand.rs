@@ -65,7 +65,7 @@ impl<N: Replica> ByHand<N> {
     /// # Panics
     /// If there is no such node.
     pub fn node(&mut self, id: NodeId) -> &mut N {
-        self.nodes.get_mut(&id).expect("a node that was added")
+        self.nodes.get_mut(&id).expect("the node is in the cluster")
     }
 
     /// Tells node `id` that one tick has passed.

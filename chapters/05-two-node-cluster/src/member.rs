@@ -446,7 +446,7 @@ mod tests {
             said.contains("its proposal is applied (the outcome is unknown"),
             "{said}"
         );
-        assert_eq!(member.stop().expect("the node").asked, 1);
+        assert_eq!(member.stop().expect("the node has not failed").asked, 1);
     }
 
     #[test]

@@ -306,7 +306,7 @@ mod tests {
         let mut proposals = Proposals::default();
         let removed = appended(&mut proposals, 2, 5, false);
         let replacement = appended(&mut proposals, 4, 5, false);
-        assert_eq!(removed.outcome(), None, "another node may hold it");
+        assert_eq!(removed.outcome(), None, "another node may hold the entry");
         proposals.applied(&entry(2, 5));
         assert_eq!(removed.outcome(), Some(Outcome::Applied { index: 5 }));
         assert_eq!(replacement.outcome(), Some(Outcome::Replaced));

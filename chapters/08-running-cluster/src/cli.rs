@@ -100,12 +100,12 @@ mod tests {
         {
             let setting = Setting {
                 seed,
-                drop: drop.parse().expect("a chance"),
+                drop: drop.parse().expect("a valid probability"),
                 proposals,
             };
             let command = setting.replay();
             let args = command.split(' ').skip_while(|word| *word != "--").skip(1);
-            let request = parse(args).expect("its own command");
+            let request = parse(args).expect("the replay command is valid");
             assert_eq!(request, Request::Tell(setting, Detail::Events), "{command}");
         }
     }

@@ -63,7 +63,7 @@ mod tests {
                 term: 1,
                 body: MessageBody::TimeoutNow,
             };
-            assert_eq!(lossy.send(message), Ok(()), "the sender never knows");
+            assert_eq!(lossy.send(message), Ok(()), "a loss is not reported");
         }
         lossy.post.0
     }

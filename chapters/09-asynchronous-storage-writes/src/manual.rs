@@ -97,7 +97,7 @@ impl<M: StateMachine> ManualCluster<M> {
     /// # Panics
     /// Panics if there is no such node.
     pub fn hands(&mut self, id: NodeId) -> &mut Hands<M, SlowDisk> {
-        self.hands.get_mut(&id).expect("a node that was added")
+        self.hands.get_mut(&id).expect("the node exists")
     }
 
     /// Proposes to node `id`.

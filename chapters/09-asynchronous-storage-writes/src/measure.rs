@@ -240,7 +240,7 @@ mod tests {
             rounds: 1,
             lasting: Duration::from_millis(20),
         };
-        let rows = measure(&plan, |_| {}).expect("a measurement");
+        let rows = measure(&plan, |_| {}).expect("the run succeeds");
         let under_way: Vec<_> = rows.iter().map(|row| row.under_way).collect();
         assert_eq!(under_way, [1, 3]);
         let csv = as_csv(&plan, &rows);

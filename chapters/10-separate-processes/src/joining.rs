@@ -216,8 +216,8 @@ pub async fn come_back(
             match asked.stranger {
                 // Other members of this node's own cluster may be about to start, and one of them
                 // may then welcome this node. So wait for several rounds before reporting that a
-                // contact belongs to another cluster. If asking again is useless, report it at
-                // once.
+                // contact belongs to another cluster. If asking again is useless, report the
+                // error at once.
                 Some(stranger) if !welcomed && !no_strangers && (asked.is_hopeless || is_late) => {
                     return Err(stranger);
                 }

@@ -332,7 +332,7 @@ mod tests {
             total: u128::MAX,
             ..Sum::default()
         };
-        let mut machine = Sum::restore(&lie.snapshot()).expect("it can be read");
+        let mut machine = Sum::restore(&lie.snapshot()).expect("the snapshot is readable");
         assert_eq!(machine.apply(&command(5)), Ok(()));
     }
 
@@ -419,7 +419,7 @@ mod tests {
         first.extend(14_u64.to_le_bytes());
         first.extend(b"127.0.0.1:4001");
         first.extend(7_u64.to_le_bytes());
-        let machine = Sum::restore(&first).expect("the first version");
+        let machine = Sum::restore(&first).expect("version 1 is readable");
         assert_eq!((machine.sum(), &machine.peers()[&1]), (5, &peer(4001)));
         assert_eq!(
             machine.snapshot(),

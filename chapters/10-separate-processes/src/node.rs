@@ -411,14 +411,14 @@ mod tests {
     #[test]
     fn the_outcome_is_the_same_if_the_entry_was_already_applied() {
         let storage = raft_kernel::MemoryStorage::new();
-        let mut node = Node::start(1, storage, LogLimits::default()).expect("nothing is there");
+        let mut node = Node::start(1, storage, LogLimits::default()).expect("the storage is empty");
         let own = Peer {
             address: "127.0.0.1:4001".parse().expect("an address"),
             incarnation: Incarnation(7),
         };
-        node.bootstrap(&own).expect("nothing is there");
+        node.bootstrap(&own).expect("the storage is empty");
         settle(&mut node);
-        node.lead_if_alone().expect("it may");
+        node.lead_if_alone().expect("the node is a voter");
         settle(&mut node);
         // The leader refuses the second of two concurrent changes.
         let places = [
@@ -426,7 +426,7 @@ mod tests {
             Proposal::Change(own.clone().moved(1)),
             Proposal::Change(own.moved(1)),
         ]
-        .map(|proposal| node.propose(proposal).expect("it leads"));
+        .map(|proposal| node.propose(proposal).expect("the node leads"));
         let ask = |node: &mut Node<_, _>| {
             places.map(|place| {
                 let (answer, outcome) = oneshot::channel();

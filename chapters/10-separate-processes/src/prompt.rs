@@ -448,7 +448,7 @@ mod tests {
             help: HELP,
         };
         let ending = prompt.run("help\nnonsense\nquit\n".as_bytes());
-        assert_eq!(ending.expect("it can be read"), Ending::Quit);
+        assert_eq!(ending.expect("the input is readable"), Ending::Quit);
     }
 
     #[test]
@@ -456,7 +456,7 @@ mod tests {
         let long = "p ".repeat(5000);
         let text = format!("{long}\ns\nlast without an end");
         let mut input = text.as_bytes();
-        let mut next = || read_line(&mut input).expect("memory");
+        let mut next = || read_line(&mut input).expect("the input is readable");
         assert_eq!(next(), Line::TooLong);
         assert_eq!(next(), Line::Text("s\n".to_owned()));
         assert_eq!(next(), Line::Text("last without an end".to_owned()));

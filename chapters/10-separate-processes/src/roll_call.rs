@@ -179,7 +179,7 @@ mod tests {
     fn the_refusal_to_a_needed_member_names_the_silent_ones() {
         let leave = Removal::leaving().of(2);
         let refusal = verdict(&[1, 2, 3, 4], &[2], &leave, true);
-        let refusal = refusal.expect("a verdict").expect_err("one of three");
+        let refusal = refusal.expect("a verdict").expect_err("no quorum remains");
         assert_eq!(
             refusal.to_string(),
             "the remaining members would have no quorum (node 1 responds, but nodes 3 and 4 do not)"

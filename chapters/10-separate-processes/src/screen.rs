@@ -178,14 +178,14 @@ pub(crate) mod tests {
 
     impl Recording {
         pub(crate) fn text(&self) -> String {
-            let bytes = self.0.lock().expect("no panic").clone();
-            String::from_utf8(bytes).expect("text")
+            let bytes = self.0.lock().expect("no thread panicked").clone();
+            String::from_utf8(bytes).expect("the output is UTF-8")
         }
     }
 
     impl Write for Recording {
         fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-            self.0.lock().expect("no panic").write(bytes)
+            self.0.lock().expect("no thread panicked").write(bytes)
         }
 
         fn flush(&mut self) -> io::Result<()> {
@@ -205,7 +205,7 @@ pub(crate) mod tests {
         let mut log = recording.clone();
         screen
             .let_print(|| writeln!(log, "a warning"))
-            .expect("it is recorded");
+            .expect("the warning is recorded");
         screen.leave();
         screen.say("the end\n");
         screen.ask();

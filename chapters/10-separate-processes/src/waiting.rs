@@ -150,14 +150,14 @@ mod tests {
             waiting.insert(place(2, index), answer, deadline);
             answers.push(receiver);
         }
-        assert_eq!(waiting.len(), 4, "two of them at one index");
+        assert_eq!(waiting.len(), 4, "both proposals at index 4 count");
         waiting.expire(10);
         waiting.passed_by_snapshot(6);
         assert_eq!(waiting.len(), 1);
         drop(waiting);
         let told: Vec<_> = answers
             .iter_mut()
-            .map(|answer| answer.try_recv().expect("answered"))
+            .map(|answer| answer.try_recv().expect("an answer arrived"))
             .collect();
         assert_eq!(
             told,

@@ -27,9 +27,9 @@ use crate::leaving::{LEAVE_TIME, Left, leave};
 use crate::measuring;
 use crate::starting::{Beginning, StartError, Whereabouts, Wishes, begin};
 
-/// The minimum timeout for `quit`, in ticks. It matters only if ticks are so long that this timeout
-/// exceeds [`LEAVE_TIME`]. An election begins after ten to twenty ticks without a leader, so the
-/// timeout is enough for several elections.
+/// The minimum timeout for `quit`, in ticks. An election begins after ten to twenty ticks without a
+/// leader, so this is enough for several elections. The minimum matters only if ticks are so long
+/// that it exceeds [`LEAVE_TIME`].
 const SOME_ELECTIONS: u32 = 50;
 
 /// The output of `help`.
@@ -116,8 +116,8 @@ struct Cli {
     #[arg(long)]
     stop_at_end: bool,
 
-    /// Start three nodes on this machine with files in a temporary directory, measure N proposals
-    /// with 1, 16 and 256 in flight on the leader and on a follower, print a table as CSV, and exit
+    /// Benchmark three nodes with files in a temporary directory, and print a table as CSV. Each
+    /// run sends N proposals to the leader or to a follower: 1, 16 or 256 at a time
     #[arg(long, value_name = "N", exclusive = true,
           value_parser = clap::value_parser!(u64).range(1..=MOST_PROPOSALS))]
     bench: Option<u64>,
@@ -235,8 +235,8 @@ fn run(beginning: Beginning, stop_at_end: bool, path: &Path) -> ExitCode {
 }
 
 /// Stores the node's address for the next run, including the port that the system has chosen.
-/// Later, when the node has joined the cluster, a task clears the stored `left` flag, which `quit`
-/// sets when the node leaves the cluster.
+/// Also starts a task that clears the stored `left` flag (set by `quit`) once the node has joined
+/// the cluster.
 fn remember_start(
     server: &Server,
     disk: &FileDisk,

@@ -109,7 +109,9 @@ mod tests {
     fn only_the_first_slow_write_is_reported_with_the_disk_and_the_flag() {
         let mut pace = Pace::new(Path::new("data/one"), Duration::from_millis(100));
         assert_eq!(pace.judge(Duration::from_millis(900)), None);
-        let warning = pace.judge(Duration::from_millis(1200)).expect("too slow");
+        let warning = pace
+            .judge(Duration::from_millis(1200))
+            .expect("the write is too slow");
         for part in ["data/one took 1.2s", "timeout is 1s", "--tick-ms 360"] {
             assert!(warning.contains(part), "{warning}");
         }

@@ -102,8 +102,8 @@ struct Cli {
     #[arg(long, requires = "check")]
     entries: bool,
 
-    /// Start three nodes on this machine with files in a temporary directory, measure N proposals
-    /// with 1, 16 and 256 in flight on the leader and on a follower, print a table as CSV, and exit
+    /// Benchmark three nodes with files in a temporary directory, and print a table as CSV. Each
+    /// run sends N proposals to the leader or to a follower: 1, 16 or 256 at a time
     #[arg(long, value_name = "N", exclusive = true,
           value_parser = clap::value_parser!(u64).range(1..=MOST_PROPOSALS))]
     bench: Option<u64>,

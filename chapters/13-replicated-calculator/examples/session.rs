@@ -69,7 +69,7 @@ impl Demo {
             .args(["--demo", "--restart-after", "1000"])
             .stdout(Stdio::piped())
             .spawn()?;
-        let output = process.stdout.take().ok_or("the demonstration is silent")?;
+        let output = process.stdout.take().ok_or("the demo has no stdout")?;
         let mut demo = Demo {
             process,
             output: BufReader::new(output),
@@ -107,7 +107,7 @@ impl Demo {
                 ["cargo", "run", .., "--demo"] => self.greet(),
                 ["curl", words @ ..] => self.curl(words)?,
                 ["kill", "-9", "PROCESS"] => self.kill()?,
-                _ => return Err(format!("`{command}` is not understood here").into()),
+                _ => return Err(format!("`{command}` is not supported").into()),
             }
         }
         Ok(())
@@ -136,7 +136,7 @@ impl Demo {
                     headers += "\r\n";
                 }
                 word if word.starts_with('-') => {
-                    return Err(format!("curl {word} is not understood here").into());
+                    return Err(format!("curl {word} is not supported").into());
                 }
                 word => url = word,
             }
@@ -153,7 +153,7 @@ impl Demo {
             {
                 // The node may have a new address, if another program has taken its port.
                 let node = self.nodes.values_mut().find(|node| node.is_killed);
-                *node.ok_or("a node runs again that was not killed")? = again;
+                *node.ok_or("a node restarted, but none was killed")? = again;
                 self.wait_for_leader()?;
             }
         }
@@ -170,7 +170,7 @@ impl Demo {
     fn kill(&mut self) -> Result<()> {
         let mut greeting = self.greeting.iter();
         let process = greeting.find_map(|line| line.trim().strip_prefix("kill -9 "));
-        let process = process.ok_or("the demonstration does not tell how to kill a node")?;
+        let process = process.ok_or("the greeting has no `kill -9` command")?;
         let killed = Command::new("kill").args(["-9", process]).status()?;
         let node = self.nodes.values_mut().find(|node| node.process == process);
         match node {
@@ -260,7 +260,10 @@ fn words(command: &str) -> Vec<String> {
             Some(open) if character == open => quote = None,
             None if matches!(character, '\'' | '"') => quote = Some(character),
             None if character == ' ' => words.push(String::new()),
-            _ => words.last_mut().expect("there is one").push(character),
+            _ => words
+                .last_mut()
+                .expect("`words` is not empty")
+                .push(character),
         }
     }
     words.retain(|word| !word.is_empty());

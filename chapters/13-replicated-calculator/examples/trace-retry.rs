@@ -40,7 +40,7 @@ fn main() -> ExitCode {
 
 /// The request that is retried.
 fn request() -> Keyed<Command> {
-    let key = Key::new("k").expect("it is short");
+    let key = Key::new("k").expect("the key is short");
     Keyed::new(Command::Add(5), Some(key))
 }
 

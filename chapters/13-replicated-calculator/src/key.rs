@@ -56,7 +56,10 @@ mod tests {
     fn a_quoted_key_is_the_same_as_an_unquoted_one() {
         assert_eq!(key(&[]), Ok(None));
         let plain = key(&["a \"b\\"]);
-        assert_eq!(plain, Ok(Some(Key::new("a \"b\\").expect("it is short"))));
+        assert_eq!(
+            plain,
+            Ok(Some(Key::new("a \"b\\").expect("the key is short")))
+        );
         assert_eq!(key(&[r#""a \"b\\""#]), plain);
     }
 

@@ -64,8 +64,8 @@ impl View {
     }
 
     /// Reads the previous values that `events` lack, unless they were compacted. The events must be
-    /// in the order of their revisions, and no newer than this view. Only `events` count toward
-    /// the [size limit](Event::prev_kv) on the previous values of a revision.
+    /// in the order of their revisions, and no newer than this view. The
+    /// [size limit](Event::prev_kv) on the previous values of a revision counts only these events.
     ///
     /// Stops at the end of a revision once the previous values have reached `max_bytes`. Returns the
     /// number of events that it has handled. It always handles at least the first revision.

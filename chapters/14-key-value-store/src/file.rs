@@ -27,7 +27,7 @@ pub(crate) const CHANGES: TableDefinition<Place, &[u8]> = TableDefinition::new("
 pub(crate) const CURRENT: TableDefinition<&[u8], Place> = TableDefinition::new("current");
 /// All other changes: maps a key and a revision to the change's position within that revision.
 pub(crate) const PAST: TableDefinition<(&[u8], Revision), u32> = TableDefinition::new("past");
-/// Copies of the create revisions, versions and leases in `changes`, packed to fit in the cache.
+/// Copies of the create revisions, versions and leases in `CHANGES`, packed to fit in the cache.
 pub(crate) const SUMMARIES: TableDefinition<Place, &[u8]> = TableDefinition::new("summaries");
 /// The time to live of each lease.
 pub(crate) const LEASES: TableDefinition<LeaseId, i64> = TableDefinition::new("leases");

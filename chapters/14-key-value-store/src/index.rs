@@ -153,9 +153,9 @@ mod tests {
     /// The number of attachments in the file.
     fn attached(store: &Store) -> u64 {
         let txn = store.state().saved.file.database.begin_read();
-        let table = txn.expect("it is in memory").open_table(ATTACHED);
-        let length = table.expect("every store has it").len();
-        length.expect("it is in memory")
+        let table = txn.expect("the store is in memory").open_table(ATTACHED);
+        let length = table.expect("every store has this table").len();
+        length.expect("the store is in memory")
     }
 
     fn apply(store: &mut Store, command: Command) {
@@ -167,7 +167,7 @@ mod tests {
     async fn write_index(store: &mut Store) {
         let revision = store.revision();
         apply(store, Command::Compact(revision));
-        store.save(b"").expect("it is in memory");
+        store.save(b"").expect("the store is in memory");
         let mut freed = store.reader().freed();
         let freed = freed.wait_for(|freed| *freed >= revision).await;
         freed.expect("the store is open");
@@ -209,17 +209,17 @@ mod tests {
         let mut store = Store::in_memory();
         apply(&mut store, Command::Grant(1, 60));
         apply(&mut store, put("a", 1));
-        store.commit().expect("it is in memory");
+        store.commit().expect("the store is in memory");
         // Make so many changes that restoring the snapshot takes more than one chunk.
         for _ in 0..crate::snapshot::CHUNK {
             apply(&mut store, put("b", 0));
         }
         apply(&mut store, put("a", 0));
-        store.commit().expect("it is in memory");
+        store.commit().expect("the store is in memory");
         let mut snapshot = Vec::new();
-        let image = raft_node::Machine::image(&store).expect("it is in memory");
-        image(&mut snapshot).expect("it is in memory");
+        let image = raft_node::Machine::image(&store).expect("the store is in memory");
+        image(&mut snapshot).expect("the store is in memory");
         let restored = Store::in_memory().restore_over(&mut &snapshot[..]);
-        assert_eq!(attached(&restored.expect("it is complete")), 0);
+        assert_eq!(attached(&restored.expect("the snapshot is complete")), 0);
     }
 }

@@ -214,7 +214,7 @@ mod tests {
     use super::*;
 
     fn frame(kind: u8, payload: &[u8]) -> Vec<u8> {
-        let length = u8::try_from(payload.len()).expect("it is short");
+        let length = u8::try_from(payload.len()).expect("the payload is short");
         [&[0, 0, length, kind, 4, 0, 0, 0, 1], payload].concat()
     }
 

@@ -111,23 +111,29 @@ mod tests {
     async fn a_member_that_has_not_published_its_name_yet_is_asked_again() {
         let listener = TcpListener::bind("127.0.0.1:0").await;
         let listener = listener.expect("a port is free");
-        let client = listener.local_addr().expect("it is bound").to_string();
+        let client = listener
+            .local_addr()
+            .expect("the socket is bound")
+            .to_string();
         let answering = tokio::spawn(async move {
             for name in ["", r#""name":"one","#] {
-                let (mut stream, _) = listener.accept().await.expect("it asks");
+                let (mut stream, _) = listener.accept().await.expect("the client connects");
                 let mut request = Vec::new();
                 while !request.ends_with(b"{}") {
-                    let read = stream.read_buf(&mut request).await.expect("it asks");
+                    let read = stream
+                        .read_buf(&mut request)
+                        .await
+                        .expect("the client writes");
                     assert!(read > 0, "the request is incomplete");
                 }
                 let list = format!(r#"{{"members":[{{{name}"peerURLs":["http://host:1"]}}]}}"#);
                 let length = list.len();
                 let answer = format!("HTTP/1.1 200 OK\r\ncontent-length: {length}\r\n\r\n{list}");
                 let written = stream.write_all(answer.as_bytes()).await;
-                written.expect("it reads the answer");
+                written.expect("the client reads the answer");
             }
         });
         assert_eq!(peers_of(&client).await, Ok(vec!["host:1".to_owned()]));
-        answering.await.expect("it asked twice");
+        answering.await.expect("the client asked twice");
     }
 }

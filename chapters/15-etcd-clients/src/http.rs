@@ -217,10 +217,10 @@ mod tests {
         let site = Site::new(member.clone(), calls);
         let get = async |path: &str| {
             let request = Request::get(path).body(Body::empty());
-            let response = site.answer(request.expect("it is valid")).await;
+            let response = site.answer(request.expect("the request is valid")).await;
             assert_eq!(response.status(), StatusCode::OK, "{path}");
             let body = axum::body::to_bytes(response.into_body(), 1 << 20).await;
-            String::from_utf8(body.expect("it is short").into()).expect("it is text")
+            String::from_utf8(body.expect("the body is short").into()).expect("the body is text")
         };
         assert!(get("/health").await.contains("\"health\":\"true\""));
         assert!(get("/version").await.contains(VERSION));
@@ -228,7 +228,7 @@ mod tests {
         let value = |name: &str| {
             let line = page.lines().find_map(|line| line.strip_prefix(name));
             let value = line.unwrap_or_else(|| panic!("{name} in\n{page}"));
-            value.trim().parse::<f64>().expect("it is a number")
+            value.trim().parse::<f64>().expect("the value is a number")
         };
         assert!(value("etcd_server_has_leader ") > 0.5);
         let syncs = "etcd_disk_wal_fsync_duration_seconds";

@@ -317,7 +317,7 @@ mod tests {
                 tokio::spawn(async move { member.view().await.map(|view| view.revision()) })
             });
             for read in reads.collect::<Vec<_>>() {
-                let read = read.await.expect("it does not panic");
+                let read = read.await.expect("the reader does not panic");
                 assert!(read.expect("there is a quorum") >= written);
             }
         }
@@ -329,7 +329,9 @@ mod tests {
     #[tokio::test]
     async fn a_restarted_member_has_its_keys_leases_and_records() {
         let (member, directory) = crate::testing::member().await;
-        lease::grant(&member, 7, 60).await.expect("it is valid");
+        lease::grant(&member, 7, 60)
+            .await
+            .expect("the lease is granted");
         let put = api::Put {
             key: "a".into(),
             lease: 7,
@@ -404,9 +406,9 @@ mod tests {
 
         let mut range = api::Range::default();
         range.keys.key = "a".into();
-        let view = member.local_view().expect("it needs no quorum");
+        let view = member.local_view().expect("a local view needs no quorum");
         let found = view.range(&range).expect("the store works");
-        assert_eq!(found.expect("it is valid").count, 1);
+        assert_eq!(found.expect("the range is valid").count, 1);
         member.node().stop().await;
     }
 }

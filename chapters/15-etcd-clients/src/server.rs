@@ -202,7 +202,10 @@ mod tests {
         let listener = TcpListener::bind("127.0.0.1:0")
             .await
             .expect("a port is free");
-        let address = listener.local_addr().expect("it is bound").to_string();
+        let address = listener
+            .local_addr()
+            .expect("the socket is bound")
+            .to_string();
         let (stop, end) = oneshot::channel();
         let answer = async |request: Request<Body>| {
             Response::new(Body::from(format!("{:?}", request.version())))
@@ -251,7 +254,9 @@ mod tests {
         let (mut client, connection) = connecting.await.expect("the server speaks HTTP/2");
         tokio::spawn(connection);
         let request = Request::get(format!("http://{address}/")).body(Body::empty());
-        let response = client.send_request(request.expect("it is valid")).await;
+        let response = client
+            .send_request(request.expect("the request is valid"))
+            .await;
         let body = response.expect("the server answers").into_body();
         let body = axum::body::to_bytes(Body::new(body), 100)
             .await
@@ -276,7 +281,7 @@ mod tests {
             let mut client = TcpStream::connect(&address)
                 .await
                 .expect("the server accepts");
-            let length = u8::try_from(authority.len() + 4).expect("it is short");
+            let length = u8::try_from(authority.len() + 4).expect("the authority is short");
             let settings = [0, 0, 0, 4, 0, 0, 0, 0, 0];
             let headers = [0, 0, length, 1, 5, 0, 0, 0, 1];
             let get = b"\x82\x86\x84\x41";

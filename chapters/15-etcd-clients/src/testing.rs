@@ -19,7 +19,7 @@ pub(crate) async fn member() -> (Member, TempDir) {
         while member
             .view()
             .await
-            .expect("it leads")
+            .expect("the member is the leader")
             .extra(RECORD)
             .is_none()
         {
@@ -49,9 +49,9 @@ pub(crate) async fn start(directory: &Path, first: Option<&Member>) -> Member {
     if let Some(first) = first {
         node = node.join(first.node().address());
     }
-    let node = node.start().await.expect("it starts");
-    node.joined().await.expect("it joins");
-    Member::new(node).await.expect("it runs")
+    let node = node.start().await.expect("the node starts");
+    node.joined().await.expect("the node joins");
+    Member::new(node).await.expect("the node runs")
 }
 
 /// Waits for a leader among these members.
@@ -59,7 +59,7 @@ pub(crate) async fn leader_of(members: &[Member]) -> Member {
     let mut leader = members[0].leader();
     let is_here = |id: &Option<u64>| members.iter().any(|member| Some(member.id()) == *id);
     let elected = timeout(Duration::from_secs(20), leader.wait_for(is_here));
-    let elected = *elected.await.expect("an election").expect("it runs");
+    let elected = *elected.await.expect("an election").expect("the node runs");
     let member = members.iter().find(|member| Some(member.id()) == elected);
-    member.expect("it was among them").clone()
+    member.expect("the leader is one of the members").clone()
 }

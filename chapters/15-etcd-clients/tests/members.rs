@@ -31,7 +31,7 @@ async fn get(server: &Server, key: &str) -> Option<String> {
     let found = KvClient::new(server.services()).range(range).await;
     let found = found.expect("the cluster answers").into_inner();
     let value = found.kvs.first().map(|found| found.value.to_vec());
-    value.map(|value| String::from_utf8(value).expect("it is text"))
+    value.map(|value| String::from_utf8(value).expect("the value is text"))
 }
 
 async fn start(directory: &Path, name: &str, join: &[&Server]) -> Server {
@@ -58,7 +58,7 @@ async fn save(server: &Server, file: &Path) {
     }
     assert_eq!(last, 0);
     let size = file.metadata().expect("the disk works").len();
-    assert_eq!(size % 512, 32, "etcdctl looks for the hash by the length");
+    assert_eq!(size % 512, 32, "etcdctl detects the hash from the size");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -73,7 +73,7 @@ async fn a_member_restored_from_a_backup_has_all_keys() {
 
     let restored = directory.path().join("new");
     backup::restore(&file, &restored).expect("the backup is intact");
-    let why = backup::restore(&file, &restored).expect_err("there is a member");
+    let why = backup::restore(&file, &restored).expect_err("the directory is in use");
     assert!(why.contains("already contains a node"), "{why}");
     for _ in 0..2 {
         let server = start(directory.path(), "new", &[]).await;
@@ -100,7 +100,7 @@ async fn members_join_are_listed_and_leave() {
     let three = start(directory.path(), "three", &[&one, &two]).await;
     one.remove_member(announced)
         .await
-        .expect("it never started");
+        .expect("a member that never started can be removed");
     put(&two, "a", "1").await;
     assert_eq!(get(&three, "a").await.as_deref(), Some("1"));
 
@@ -193,7 +193,7 @@ async fn a_member_refuses_raft_messages_that_it_cannot_process() {
     let late = one
         .process(message(new, own, MessageBody::TimeoutNow))
         .await;
-    assert_eq!(late.expect_err("it has stopped").code(), Code::Unavailable);
+    assert_eq!(late.expect_err("a stopped node").code(), Code::Unavailable);
     one.stop().await;
 }
 
@@ -202,6 +202,6 @@ async fn a_directory_with_other_files_is_refused() {
     let directory = tempfile::tempdir().expect("the disk works");
     std::fs::write(directory.path().join("letter.txt"), "hello").expect("the disk works");
     let refused = Server::start(Settings::new(directory.path())).await;
-    let why = refused.err().expect("it is not a data directory");
+    let why = refused.err().expect("the directory contains other files");
     assert!(why.contains("letter.txt"), "{why}");
 }

@@ -41,8 +41,8 @@ impl FromStr for Source {
     }
 }
 
-/// Resolves the sources, and returns the addresses and the reasons why some may be missing. See
-/// [`resolve`] for `own`.
+/// Resolves the sources, and returns the addresses and the reasons why some may be missing. `own`
+/// selects the address family, as in [`resolve`].
 pub(crate) async fn addresses(
     sources: &[Source],
     own: Option<SocketAddr>,

@@ -118,7 +118,7 @@ fn a_committed_configuration_change_takes_effect() {
     let (mut raft, storage, _) = leader();
     let change = ConfChange::single(Change::AddLearner(2));
     raft.propose_conf_change(change)
-        .expect("the leader takes it");
+        .expect("the leader accepts the change");
     // The new learner does not exist, so there is a message for it in every turn.
     for _ in 0..10 {
         if raft.has_ready() {

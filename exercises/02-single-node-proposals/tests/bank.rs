@@ -107,10 +107,11 @@ fn nodes_with_the_same_log_have_the_same_balances() {
         while raft.has_ready() {
             turn(&mut raft, &storage).expect("a turn of the loop");
         }
-        let number = u8::try_from(tick).expect("few ticks");
+        let number = u8::try_from(tick).expect("the tick fits in a u8");
         if raft.role() == Role::Leader {
             for command in [vec![number % 3, 40], vec![number % 3, (number + 1) % 3, 60]] {
-                raft.propose(command).expect("the leader takes it");
+                raft.propose(command)
+                    .expect("the leader accepts the proposal");
             }
         }
     }

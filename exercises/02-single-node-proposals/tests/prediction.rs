@@ -36,10 +36,10 @@ fn watch() -> Seen {
         turn(raft, &storage, &mut machine).expect("a turn of the loop");
         machine.commands().to_vec()
     };
-    propose(&mut raft, 10).expect("the leader takes it");
-    propose(&mut raft, 20).expect("the leader takes it");
+    propose(&mut raft, 10).expect("the leader accepts the proposal");
+    propose(&mut raft, 20).expect("the leader accepts the proposal");
     let first = turn_once(&mut raft);
-    propose(&mut raft, 30).expect("the leader takes it");
+    propose(&mut raft, 30).expect("the leader accepts the proposal");
     let second = turn_once(&mut raft);
     let third = turn_once(&mut raft);
     let entries = stored_entries(&storage).expect("the log");

@@ -26,12 +26,12 @@ fn log_of(storage: &MemoryStorage) -> MemoryResult<Log> {
 type Subject = (&'static str, MemoryStorage, Log);
 
 fn subjects() -> [Subject; 3] {
-    let pictured = || (case("read-entries").expect("a case of the page").storage)();
+    let pictured = || (case("read-entries").expect("the case exists").storage)();
     let forgotten = pictured();
     for operation in [Operation::CreateSnapshot(6), Operation::Compact(6)] {
         operation
             .run(&forgotten)
-            .expect("a snapshot and a compaction");
+            .expect("the snapshot and the compaction succeed");
     }
     [
         ("dummy entry 3, followed by entries 4 to 6", pictured()),
@@ -39,7 +39,7 @@ fn subjects() -> [Subject; 3] {
         ("new and empty", MemoryStorage::new()),
     ]
     .map(|(name, storage)| {
-        let log = log_of(&storage).expect("a storage in memory answers");
+        let log = log_of(&storage).expect("the storage is readable");
         (name, storage, log)
     })
 }

@@ -20,7 +20,7 @@ fn after(steps: usize) -> MemoryStorage {
         append(7, 3),
         append(6, 3),
     ];
-    let pictured = case("append-nothing").expect("the page's first picture");
+    let pictured = case("append-nothing").expect("the case exists");
     let storage = (pictured.storage)();
     for step in &all[..steps] {
         let done = step.run(&storage);
@@ -31,7 +31,7 @@ fn after(steps: usize) -> MemoryStorage {
 
 /// The index and the term of each entry.
 fn entries(storage: &MemoryStorage) -> Vec<(u64, u64)> {
-    let state = State::read(storage).expect("a storage in memory answers");
+    let state = State::read(storage).expect("the storage is readable");
     let places = state.entries.iter();
     places.map(|place| (place.index, place.term)).collect()
 }

@@ -115,7 +115,7 @@ fn leader<M: Machine>(machine: M, scene: &RefCell<Scene>) -> Node<M> {
         2 * config(1).election_ticks
     );
     node.propose_conf_change(ConfChange::single(Change::AddLearner(2)))
-        .expect("the leader takes it");
+        .expect("the leader accepts the change");
     settle(&mut node, scene).expect("a turn of the loop");
     node
 }
@@ -126,7 +126,7 @@ fn watched() -> Rc<RefCell<Scene>> {
     let scene = Rc::clone(&watcher.0);
     let mut node = leader(watcher, &scene);
     for command in [10, 20, 30] {
-        node.propose(&[command]).expect("the leader takes it");
+        node.propose(&[command]).expect("the proposal is accepted");
         settle(&mut node, &scene).expect("a turn of the loop");
     }
     scene
@@ -144,7 +144,7 @@ fn any_state_machine_gets_the_commands() {
     let scene = RefCell::default();
     let mut node = leader(Sum(1000), &scene);
     for command in [[1, 2], [3, 4]] {
-        node.propose(&command).expect("the leader takes it");
+        node.propose(&command).expect("the proposal is accepted");
     }
     settle(&mut node, &scene).expect("a turn of the loop");
     let sum = node.machine().0;
@@ -185,7 +185,7 @@ fn a_message_promises_only_what_is_stored() {
         term,
         body,
     };
-    node.step(message).expect("it follows");
+    node.step(message).expect("the node accepts the new leader");
     let mut promised = 0;
     let mut send = |message: Message| {
         let MessageBody::AppendEntriesResponse(AppendOutcome::Accepted { match_index }) =
@@ -251,7 +251,7 @@ fn a_failed_command_is_not_reported_as_applied() {
     let watcher = Watcher::default();
     let scene = Rc::clone(&watcher.0);
     let mut node = leader(watcher, &scene);
-    node.propose(&[13]).expect("the leader takes it");
+    node.propose(&[13]).expect("the proposal is accepted");
     let outcome = settle(&mut node, &scene);
     assert!(
         outcome.is_err(),

@@ -10,7 +10,7 @@ use ex05_two_node_cluster::prediction::{Answer, Prediction, predict};
 use raft_kernel::{Change, ConfChange};
 
 /// Whether two answers are the same variant. The student defines the type, so its `==` proves
-/// nothing. The variants are imported by name, which fails if the student replaces them with
+/// nothing. This file imports the variants by name, so that a student cannot replace them with
 /// constants.
 fn is_same(predicted: Answer, seen: Answer) -> bool {
     discriminant(&predicted) == discriminant(&seen)

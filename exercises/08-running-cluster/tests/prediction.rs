@@ -19,7 +19,7 @@ const PACE: u64 = 1000;
 const LONG: usize = 100;
 
 /// Whether two fates are the same variant. The student defines the type, so its `==` proves
-/// nothing. The variants are imported by name, which fails if the student replaces them with
+/// nothing. This file imports the variants by name, so that a student cannot replace them with
 /// constants.
 fn is_same(predicted: Fate, seen: Fate) -> bool {
     discriminant(&predicted) == discriminant(&seen)
@@ -67,7 +67,7 @@ fn watch(cut: Cut) -> Fate {
             other => Err(format!("an outcome that the task does not list: {other:?}").into()),
         }
     };
-    story().expect("the chapter's nodes do all of this")
+    story().expect("the scenario runs without an error")
 }
 
 #[test]

@@ -38,7 +38,8 @@ fn follower(entries: u64) -> Follower {
     let founding = raft.ready().expect("the entries from bootstrap").append;
     let write = Write::Work(&founding).store(&storage);
     write.expect("memory does not fail");
-    raft.appended(founding.done()).expect("it is stored");
+    raft.appended(founding.done())
+        .expect("the entries are stored");
     let mut works = Vec::new();
     for index in FOUNDED + 1..=FOUNDED + entries {
         let entry = Entry {
@@ -59,7 +60,7 @@ fn follower(entries: u64) -> Follower {
             term,
             body,
         };
-        raft.step(message).expect("it fits");
+        raft.step(message).expect("the message is valid");
         works.push(raft.ready().expect("an entry to write").append);
     }
     Follower {
@@ -85,7 +86,7 @@ enum Event {
 type Events = Arc<Mutex<Vec<Event>>>;
 
 fn note(events: &Events, event: Event) {
-    events.lock().expect("no panic").push(event);
+    events.lock().expect("the lock is not poisoned").push(event);
 }
 
 /// A disk backed by a `MemoryStorage`. During the first write, more work items arrive.
@@ -150,9 +151,10 @@ struct Seen {
     ended: Result<()>,
 }
 
-/// Runs the thread with `waiting` items queued. Another `meanwhile` arrive during its first write.
+/// Runs the thread with `waiting` items queued. During its first write, `meanwhile` more items
+/// arrive.
 fn run(waiting: usize, meanwhile: usize, fails_at: Option<usize>) -> Seen {
-    let entries = u64::try_from(waiting + meanwhile).expect("a few");
+    let entries = u64::try_from(waiting + meanwhile).expect("the count is small");
     let Follower {
         raft,
         storage,
@@ -161,7 +163,7 @@ fn run(waiting: usize, meanwhile: usize, fails_at: Option<usize>) -> Seen {
     let (queue, jobs) = unbounded();
     let meanwhile = works.split_off(waiting);
     for work in works {
-        queue.send(work).expect("the other end is here");
+        queue.send(work).expect("the queue is open");
     }
     let events = Events::default();
     let mut disk = TestDisk {
@@ -174,7 +176,7 @@ fn run(waiting: usize, meanwhile: usize, fails_at: Option<usize>) -> Seen {
     };
     let (tell, told) = unbounded();
     let ended = keep_appending(&jobs, &mut disk, &mut TestPost(Arc::clone(&events)), &tell);
-    let events = events.lock().expect("no panic").clone();
+    let events = events.lock().expect("the lock is not poisoned").clone();
     Seen {
         raft,
         storage,

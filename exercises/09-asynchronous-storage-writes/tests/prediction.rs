@@ -215,14 +215,14 @@ fn deliver_next(
 
 /// Returns one field of the prediction, and the times observed with the asynchronous loop.
 fn both(field: fn(Prediction) -> u64) -> (u64, Seen) {
-    let seen = asynchronous().expect("nothing fails here");
+    let seen = asynchronous().expect("no node fails");
     (field(predict()), seen)
 }
 
 #[test]
 fn when_it_is_committed() {
     let (predicted, seen) = both(|prediction| prediction.committed);
-    let committed = seen.committed.expect("it is committed");
+    let committed = seen.committed.expect("the command is committed");
     assert!(
         predicted == committed,
         "You predict that the command is committed after {predicted} ms. It took {committed} ms. \
@@ -234,7 +234,7 @@ fn when_it_is_committed() {
 #[test]
 fn when_the_first_state_machine_has_it() {
     let (predicted, seen) = both(|prediction| prediction.first_applied);
-    let applied = seen.first_applied.expect("it is applied");
+    let applied = seen.first_applied.expect("the command is applied");
     assert!(
         predicted == applied,
         "You predict that the first state machine applies the command after {predicted} ms. It \
@@ -246,7 +246,7 @@ fn when_the_first_state_machine_has_it() {
 #[test]
 fn when_the_client_has_its_answer() {
     let (predicted, seen) = both(|prediction| prediction.answered);
-    let answered = seen.answered.expect("it is answered");
+    let answered = seen.answered.expect("the client gets an answer");
     assert!(
         predicted == answered,
         "You predict that the client gets its answer after {predicted} ms. It took {answered} ms. \
@@ -258,7 +258,7 @@ fn when_the_client_has_its_answer() {
 #[test]
 fn when_the_synchronous_loop_would_answer() {
     let predicted: u64 = predict().answered_synchronously;
-    let answered = answered_synchronously().expect("nothing fails here");
+    let answered = answered_synchronously().expect("no node fails");
     assert!(
         predicted == answered,
         "You predict that the client would get its answer from the synchronous loop after \

@@ -101,7 +101,7 @@ fn nodes_reconnect_at_different_moments() {
     for seed in 0..NODES {
         let attempts = Caller::new(seed).attempts(back, Duration::ZERO);
         let after = attempts[attempts.len() - 1].saturating_sub(back);
-        let slot = usize::try_from(after.as_millis() / 10).expect("soon");
+        let slot = usize::try_from(after.as_millis() / 10).expect("the slot fits in a usize");
         calls[slot.min(99)] += 1;
     }
     let most = calls.iter().max().copied().unwrap_or_default();

@@ -6,7 +6,7 @@ use ex10_separate_processes::decoder::{Decoder, LIMIT, VERSION, Wrong};
 
 /// A complete frame.
 fn frame(contents: &[u8]) -> Vec<u8> {
-    let length = u32::try_from(contents.len()).expect("a short one");
+    let length = u32::try_from(contents.len()).expect("the contents are short");
     [&header(length)[..], contents].concat()
 }
 
@@ -120,7 +120,7 @@ fn another_version_is_refused_at_its_first_byte() {
 
 #[test]
 fn a_length_over_the_limit_is_refused_at_once() {
-    let over = u32::try_from(LIMIT + 1).expect("it fits");
+    let over = u32::try_from(LIMIT + 1).expect("the length fits in a u32");
     for length in [over, u32::MAX] {
         let read = frames(&[&header(length)]);
         assert!(
@@ -142,7 +142,7 @@ fn a_length_over_the_limit_is_refused_at_once() {
 #[test]
 fn what_is_announced_costs_no_memory() {
     const STRANGERS: u64 = 100;
-    let longest = header(u32::try_from(LIMIT).expect("it fits"));
+    let longest = header(u32::try_from(LIMIT).expect("the length fits in a u32"));
     let mut connections = Vec::new();
     let measured = measure(|| {
         for _ in 0..STRANGERS {

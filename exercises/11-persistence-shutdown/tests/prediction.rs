@@ -50,7 +50,7 @@ fn node() -> Node {
     let disk = FileDisk::create(directory, about, MemoryStorage::new()).expect("a new file");
     let mut written = [TERM_7, TERM_8].map(|promises| {
         disk.mirror().set_hard_state(promises);
-        disk.save().expect("there is room");
+        disk.save().expect("the disk has room");
         fs::read(&file).expect("a file")
     });
     Node {
@@ -95,7 +95,7 @@ fn compare(
 }
 
 fn write(path: &Path, bytes: &[u8]) {
-    fs::write(path, bytes).expect("there is room");
+    fs::write(path, bytes).expect("the disk has room");
 }
 
 #[test]

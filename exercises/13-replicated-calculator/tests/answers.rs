@@ -88,7 +88,7 @@ fn a_key_belongs_to_one_command() {
 #[test]
 fn the_last_requests_are_remembered() {
     let mut calculator = Answering::default();
-    let limit = i64::try_from(LIMIT).expect("it is small");
+    let limit = i64::try_from(LIMIT).expect("the limit fits in an i64");
     let all = 3 * limit + limit / 2;
     for number in 1..=all {
         let _ = send(&mut calculator, &number.to_string(), Add(1));

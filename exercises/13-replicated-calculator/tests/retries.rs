@@ -15,7 +15,7 @@ enum Killed {
 }
 
 fn request(command: Command, has_key: bool) -> Keyed<Command> {
-    let key = has_key.then(|| Key::new("a key").expect("it is short"));
+    let key = has_key.then(|| Key::new("a key").expect("the key is short"));
     Keyed::new(command, key)
 }
 
@@ -60,7 +60,7 @@ fn watch(
         assert_eq!([two?, three?], [value; 2], "all nodes have the same value");
         Ok(value)
     };
-    story().expect("the nodes do all of this")
+    story().expect("the scenario runs without an error")
 }
 
 #[test]

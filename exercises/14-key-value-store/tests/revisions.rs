@@ -37,7 +37,7 @@ fn run() -> (Store, Vec<Revision>) {
     ];
     let mut store = Store::in_memory();
     let outcomes = lines.map(|line| store.apply(line));
-    store.commit().expect("it is in memory");
+    store.commit().expect("the store is in memory");
     let revisions = outcomes.iter().map(|outcome| outcome.revision).collect();
     (store, revisions)
 }
@@ -48,8 +48,8 @@ fn read(store: &Store, key: &'static str, revision: Revision) -> Option<KeyValue
         revision,
         ..Range::default()
     };
-    let view = store.reader().view().expect("it is in memory");
-    let found = view.range(&range).expect("it is in memory");
+    let view = store.reader().view().expect("the store is in memory");
+    let found = view.range(&range).expect("the store is in memory");
     found.expect("the revision exists").kvs.pop()
 }
 
@@ -81,7 +81,7 @@ fn a_transaction_with_two_writes() {
     let predicted: i64 = predict().transaction;
     let (store, revisions) = run();
     let revision = read(&store, "c", revisions[3])
-        .expect("it exists")
+        .expect("the key exists")
         .mod_revision;
     assert!(
         predicted == revision,
@@ -94,7 +94,7 @@ fn a_transaction_with_two_writes() {
 #[test]
 fn a_key_that_was_deleted_and_written_again() {
     let predicted: i64 = predict().version;
-    let version = read(&run().0, "a", 0).expect("it exists").version;
+    let version = read(&run().0, "a", 0).expect("the key exists").version;
     assert!(
         predicted == version,
         "`a` was written twice, deleted, and written again. You predict version {predicted}, but \

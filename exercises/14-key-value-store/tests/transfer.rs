@@ -51,21 +51,21 @@ impl Bank {
     }
 
     fn read(&mut self, account: &str) -> Option<KeyValue> {
-        self.store.commit().expect("it is in memory");
-        let view = self.store.reader().view().expect("it is in memory");
+        self.store.commit().expect("the store is in memory");
+        let view = self.store.reader().view().expect("the store is in memory");
         let keys = Keys::one(account.to_owned());
         let range = Range {
             keys,
             ..Range::default()
         };
-        let found = view.range(&range).expect("it is in memory");
+        let found = view.range(&range).expect("the store is in memory");
         found.expect("the key is valid").kvs.pop()
     }
 
     fn balance(&mut self, account: &str) -> i64 {
         let account = self.read(account).expect("nobody deletes accounts");
-        let text = std::str::from_utf8(&account.value).expect("it is text");
-        text.parse().expect("it is a number")
+        let text = std::str::from_utf8(&account.value).expect("the balance is text");
+        text.parse().expect("the balance is a number")
     }
 
     fn balances(&mut self) -> [i64; 3] {

@@ -7,7 +7,7 @@ use ex15_etcd_clients::watches::predict;
 fn apply(store: &mut Store, command: Command) {
     let outcome = store.apply(command);
     assert!(outcome.result.is_ok(), "the store accepts the command");
-    store.commit().expect("it is in memory");
+    store.commit().expect("an in-memory commit succeeds");
 }
 
 fn put(key: &'static str, value: &'static str) -> Command {

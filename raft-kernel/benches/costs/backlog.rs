@@ -72,7 +72,7 @@ impl Case for CatchUp {
         self.outbox.clear();
         let leader = &mut self.cluster.leader().raft;
         leader.report_unreachable(2);
-        leader.tick().expect("a tick");
+        leader.tick().expect("the tick succeeds");
     }
 
     fn run(&mut self) {

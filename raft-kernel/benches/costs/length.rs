@@ -49,7 +49,11 @@ fn commit_batch(cluster: &mut Cluster) {
 }
 
 fn read(cluster: &mut Cluster) {
-    cluster.leader().raft.read_index("").expect("a read");
+    cluster
+        .leader()
+        .raft
+        .read_index("")
+        .expect("the leader accepts the read");
     cluster.settle();
 }
 
@@ -130,7 +134,7 @@ impl Case for Start {
             ..Config::new(1)
         };
         for _ in 0..self.operations {
-            RawNode::new(&config, self.node.storage.clone()).expect("a node");
+            RawNode::new(&config, self.node.storage.clone()).expect("the node starts");
         }
     }
 

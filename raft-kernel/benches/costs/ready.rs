@@ -1,6 +1,6 @@
 //! The cost of `has_ready`, `ready` and `advance`.
 //!
-//! A node has only one `Ready` at a time, so a round measures many leaders once each.
+//! A node has only one `Ready` at a time, so a round makes one call on each of many leaders.
 
 use std::hint::black_box;
 
@@ -41,7 +41,11 @@ impl Leaders {
 
     fn advance(&mut self) {
         for (cluster, ready) in self.clusters.iter_mut().zip(self.readys.drain(..)) {
-            cluster.leader().raft.advance(ready).expect("an advance");
+            cluster
+                .leader()
+                .raft
+                .advance(ready)
+                .expect("the Ready is accepted");
         }
     }
 }
@@ -49,7 +53,7 @@ impl Leaders {
 impl Case for Leaders {
     fn prepare(&mut self, operations: u64) {
         let shape = Shape::synchronous(self.voters);
-        let count = usize::try_from(operations).expect("few clusters");
+        let count = usize::try_from(operations).expect("the count fits in usize");
         self.clusters.resize_with(count, || Cluster::start(shape));
         self.readys.reserve(count);
         // Complete the previous round. The clusters are reused, so their buffers are already large

@@ -168,9 +168,9 @@ fn serve(node: &mut RawNode<MemoryStorage>) {
         let ready = node.ready().expect("a Ready");
         store_and_apply(node, &ready);
         node.appended(ready.append.done())
-            .expect("a write that was handed out");
+            .expect("the node requested this write");
         node.applied(ready.apply.done())
-            .expect("entries that were handed out");
+            .expect("the node handed out these entries");
     }
     panic!("the node still has work after 100 000 `Ready`s");
 }

@@ -33,7 +33,7 @@ fn decoded_corrupt_messages_do_not_stop_a_node() {
                 assert_eq!(
                     read,
                     Some(message),
-                    "seed {seed}: encoded and decoded again"
+                    "seed {seed}: a round trip must not change the message"
                 );
                 rest = &rest[used..];
             }

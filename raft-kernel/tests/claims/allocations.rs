@@ -133,7 +133,7 @@ fn a_node_with_nothing_to_do_allocates_nothing() {
             let allocations = measure(|| {
                 assert!(!node.raft.has_ready());
                 let ready = node.raft.ready().expect("a Ready");
-                node.raft.advance(ready).expect("an advance");
+                node.raft.advance(ready).expect("the `Ready` is advanced");
             });
             let role = node.raft.role();
             assert_eq!(allocations.count_total, 0, "a {role}, {:?}", shape.writes);

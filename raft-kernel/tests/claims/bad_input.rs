@@ -85,7 +85,7 @@ fn a_response_from_a_node_that_is_not_a_member_is_refused() {
         let mut network = with_leader();
         let error = network.node(1).step(message(9, 1, 7, body)).unwrap_err();
         assert!(matches!(error, Error::UnknownPeer(9)), "{error}");
-        assert_eq!(network.term(1), 2, "its term is ignored, too");
+        assert_eq!(network.term(1), 2, "the sender's term is ignored, too");
     }
 }
 

@@ -125,7 +125,7 @@ fn a_read_on_a_follower_does_not_wait_for_a_heartbeat() {
         network.node(2).read_index("x").unwrap();
         network.settle();
         assert_eq!(network.take_reads(2), [(3, "x".to_owned())]);
-        assert_eq!(network.commands(2), ["a"], "it can answer the read");
+        assert_eq!(network.commands(2), ["a"], "node 2 can serve the read");
     }
 }
 
@@ -133,6 +133,6 @@ fn a_read_on_a_follower_does_not_wait_for_a_heartbeat() {
 fn a_proposal_through_a_follower_does_not_wait_for_a_heartbeat_there() {
     let mut network = with_leader(piggybacked);
     network.propose(2, "a");
-    assert_eq!(network.commands(2), ["a"], "its client waits for this");
+    assert_eq!(network.commands(2), ["a"], "node 2's client is waiting");
     assert!(network.commands(3).is_empty());
 }

@@ -142,7 +142,7 @@ fn a_log_reports_role_and_configuration_changes() {
 fn a_failing_case_is_shown_with_its_location_and_a_diff() {
     let script = parse("\nsay\n----\na\nb\nc\n");
     let failure =
-        suite::same_behaviour(&script, |_| "a\nx\nc".to_owned()).expect_err("it must fail");
+        suite::same_behaviour(&script, |_| "a\nx\nc".to_owned()).expect_err("the outputs differ");
     assert!(failure.starts_with("test:2: say\n"), "{failure}");
     assert!(failure.ends_with("\n a\n-b\n+x\n c\n"), "{failure}");
 }

@@ -100,7 +100,7 @@ fn a_lease_starts_when_the_heartbeats_are_sent() {
     assert_eq!(
         network.role(1),
         Role::Leader,
-        "it does not know that it was replaced"
+        "node 1 does not know that it was replaced"
     );
     for answer in late {
         network.deliver(answer);

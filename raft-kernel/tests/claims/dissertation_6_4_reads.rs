@@ -85,7 +85,7 @@ fn a_read_waits_for_a_round_of_heartbeats() {
     assert_eq!(
         network.take_reads(1),
         [],
-        "only two of five have confirmed it"
+        "only two of five have confirmed the read"
     );
     network.hear(confirmed(2, 2, read));
     assert_eq!(
@@ -96,7 +96,7 @@ fn a_read_waits_for_a_round_of_heartbeats() {
     network.hear(confirmed(3, 2, read));
     assert_eq!(network.take_reads(1), answer(2, "x"));
     network.hear(confirmed(4, 2, read));
-    assert_eq!(network.take_reads(1), [], "it is answered only once");
+    assert_eq!(network.take_reads(1), [], "a read is answered only once");
 }
 
 #[test]
@@ -242,7 +242,7 @@ fn the_number_of_pending_reads_is_limited() {
     assert_dropped(&network.node(1).read_index("c"), DropReason::TooManyReads);
     let newest = read_ids(&sent)
         .last()
-        .expect("a round of heartbeats for both")
+        .expect("a round of heartbeats for both reads")
         .1;
     network.hear(confirmed(3, 2, newest));
     assert_eq!(network.take_reads(1).len(), 2);
@@ -312,13 +312,13 @@ fn a_single_voter_answers_reads_immediately_after_its_first_commit() {
         network.turn(1);
     }
     network.node(1).read_index("x").unwrap();
-    assert_eq!(network.commit(1), 3, "its own entry is not committed yet");
+    assert_eq!(network.commit(1), 3, "the new entry is not committed yet");
     network.settle();
     assert_eq!(network.take_reads(1), answer(4, "x"));
     assert_eq!(
         ask(&mut network, 1, "y"),
         [],
-        "no other node has to confirm it"
+        "no other node has to confirm the read"
     );
     assert_eq!(network.take_reads(1), answer(4, "y"));
 }

@@ -288,7 +288,7 @@ fn a_node_that_lost_its_hard_state_adopts_the_term_of_its_last_entry() {
     assert_eq!(network.status(2).hard_state, expected);
     network.settle();
     let stored = network.server(2).storage.hard_state();
-    assert_eq!(stored, expected, "it is written like any newer term");
+    assert_eq!(stored, expected, "the term is written like any newer term");
     network.tick_all(60);
-    assert_eq!(network.leader(), Some(2), "it has the longer log");
+    assert_eq!(network.leader(), Some(2), "node 2 has the longer log");
 }

@@ -425,7 +425,7 @@ fn the_next_entries_follow_a_snapshot_that_has_arrived() {
     network.node(1).report_snapshot(2, SnapshotOutcome::Arrived);
     let after = progress(&mut network);
     assert_eq!((after.state, after.next), (ProgressState::Probe, 6));
-    assert!(after.is_paused(), "until the follower acknowledges it");
+    assert!(after.is_paused(), "the snapshot is not acknowledged yet");
     network.hear(message(2, 1, 2, accepted(5)));
     assert_eq!(progress(&mut network).state, ProgressState::Replicate);
     assert_eq!(propose(&mut network, 1), [1]);

@@ -72,7 +72,7 @@ fn every_combination_of_settings_creates_a_node_or_returns_an_error() {
         match RawNode::new(&config, MemoryStorage::new()) {
             Ok(mut node) => {
                 let id = node.id();
-                node.bootstrap([(id, "")]).expect("an empty storage");
+                node.bootstrap([(id, "")]).expect("the storage is empty");
                 for _ in 0..4 {
                     node.tick().expect("a tick");
                 }
@@ -191,7 +191,7 @@ fn read_requests_from_other_nodes_do_not_accumulate() {
     };
     let vote = MessageBody::RequestVoteResponse(VoteOutcome::Granted);
     node.step(from_2(1, vote))
-        .expect("a vote that it requested");
+        .expect("the node has requested this vote");
     assert_eq!(node.role(), Role::Leader);
     let taken = (0..100)
         .filter(|read| {

@@ -93,7 +93,7 @@ fn a_refused_candidate_learns_about_a_removal_from_the_voter() {
     let mut network = with_unknown_removal(1);
     network.node(1).campaign().unwrap();
     let asked: Vec<_> = network.answers(1).iter().map(|m| m.to).collect();
-    assert_eq!(asked, [2, 3], "it still needs a majority of three");
+    assert_eq!(asked, [2, 3], "node 1 still needs a majority of three");
     network.take_events(1);
     network.hear(message(2, 1, 3, refusal(REMOVAL)));
     let learned = Event::LearnedCommit { from: 2, index: 2 };
@@ -231,7 +231,7 @@ fn a_node_that_lost_its_commit_index_does_not_campaign_with_outdated_voters() {
 
     network.partition(&[&[1, 4, 5], &[2, 3]]);
     network.propose(1, "a");
-    assert_eq!(network.commands(4), ["a"], "three of five have it");
+    assert_eq!(network.commands(4), ["a"], "three of five have 'a'");
     network.server(2).start(MachineFate::Lost);
     network.settle();
     network.campaign(2);

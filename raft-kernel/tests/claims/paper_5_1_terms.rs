@@ -152,7 +152,7 @@ fn a_vote_is_never_forgotten() {
     assert_eq!(
         other,
         [message(1, 3, 5, vote(false))],
-        "it has voted for node 2"
+        "node 1 has voted for node 2"
     );
     let again = network.hear(message(2, 1, 5, vote_request((1, 1))));
     assert_eq!(again, [message(1, 2, 5, vote(true))]);

@@ -148,7 +148,7 @@ fn a_split_vote_is_followed_by_a_successful_election() {
     for _ in 0..100 {
         network.tick_all(1);
     }
-    let leader = network.leader().expect("timeouts differ");
+    let leader = network.leader().expect("random timeouts break the tie");
     assert!(network.term(leader) > 2);
 }
 
@@ -225,12 +225,12 @@ fn a_candidate_becomes_the_leader_only_after_its_own_vote_is_stored() {
     let mut network = Network::with(3, asynchronous);
     network.server(1).holds_appends = true;
     network.campaign(1);
-    assert_eq!(network.role(1), Role::Candidate, "both others voted for it");
+    assert_eq!(network.role(1), Role::Candidate, "its vote is not stored");
     // Without the guard, the same votes would elect the node again after a crash.
     let votes = [2, 3].map(|from| message(from, 1, 2, vote(true)));
     network.server(1).start(MachineFate::Survived);
     network.server(1).holds_appends = false;
-    assert_eq!(network.term(1), 1, "it has forgotten its election");
+    assert_eq!(network.term(1), 1, "node 1 has forgotten its election");
     network.campaign(1);
     for vote in votes {
         network.hear(vote);

@@ -38,7 +38,7 @@ fn an_entry_is_committed_when_a_majority_has_stored_it() {
     network.hear(message(2, 1, 2, accepted(2)));
     network.node(1).propose("a").unwrap();
     network.answers(1);
-    assert_eq!(network.commit(1), 2, "only the leader stores it");
+    assert_eq!(network.commit(1), 2, "only the leader has stored 'a'");
     network.hear(message(3, 1, 2, accepted(3)));
     assert_eq!(
         (network.commit(1), network.commands(1)),

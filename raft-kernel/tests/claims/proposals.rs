@@ -267,7 +267,7 @@ fn an_invalid_change_becomes_an_empty_entry() {
     let why = "the joint configuration must be left first";
     let refusal = Event::RefusedConfChange { index: 4, why };
     assert!(network.take_events(1).contains(&refusal));
-    let entry: &Entry = network.server(2).shadow.entry(4).expect("it is replicated");
+    let entry: &Entry = network.server(2).shadow.entry(4).expect("entry 4 arrived");
     assert_eq!(entry.payload, Payload::Empty);
 }
 
@@ -283,7 +283,7 @@ fn without_validation_an_invalid_change_fails_when_it_is_applied() {
     network.change(1, change.clone());
     let is_refusal = |event: &Event| matches!(event, Event::RefusedConfChange { .. });
     assert!(!network.take_events(1).iter().any(is_refusal));
-    let entry: &Entry = network.server(2).shadow.entry(4).expect("it is replicated");
+    let entry: &Entry = network.server(2).shadow.entry(4).expect("entry 4 arrived");
     assert_eq!(entry.conf_change(), Some(&change));
     for id in [1, 2] {
         let error = network.node(id).apply_conf_change(&change).unwrap_err();

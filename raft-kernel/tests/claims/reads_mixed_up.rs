@@ -74,7 +74,7 @@ fn a_leader_distinguishes_reads_with_the_same_context() {
     assert_eq!(
         network.take_reads(1),
         [],
-        "it was replaced, but does not know this"
+        "node 1 was replaced, but does not know this"
     );
 }
 

@@ -74,7 +74,7 @@ fn a_ready_must_be_advanced_before_the_next_one() {
     node.advance(ready).unwrap();
     assert!(
         node.has_ready(),
-        "it is the leader now, and has an entry to write"
+        "the node is the leader now, and has an entry to write"
     );
     let ready = node.ready().unwrap();
     assert_eq!(ready.append.entries.len(), 1);
@@ -143,7 +143,7 @@ fn a_synchronous_caller_receives_all_messages_to_other_nodes() {
     assert_eq!(
         kinds(ready.append.responses()).len(),
         2,
-        "one is the vote for itself"
+        "one response is the node's vote for itself"
     );
     let messages: Vec<_> = ready.take_messages().collect();
     assert_eq!(
@@ -173,7 +173,7 @@ fn a_leader_sends_entries_before_its_own_write_is_complete() {
     assert_eq!(
         node.status().hard_state.commit,
         1,
-        "its own write is not complete"
+        "the leader's own write is not complete"
     );
     write(&storage, &ready);
     node.appended(ready.append.done()).unwrap();
@@ -423,7 +423,7 @@ fn bootstrap_does_not_depend_on_the_order_of_the_founders() {
         assert_eq!(
             node.role(),
             Role::Follower,
-            "its configuration is not applied yet"
+            "the node's configuration is not applied yet"
         );
         ready.append.entries.clone()
     };

@@ -84,7 +84,7 @@ fn a_synchronous_leader_steps_down_while_its_ready_is_not_advanced() {
     node.advance(ready).unwrap();
     node.step(message(2, 1, 2, vote(true))).unwrap();
     let ready = node.ready().unwrap();
-    assert_eq!(ready.append.entries.len(), 1, "the entry of its term");
+    assert_eq!(ready.append.entries.len(), 1, "the leader's first entry");
     for _ in 0..LIMIT {
         assert_eq!(node.role(), Role::Leader);
         node.tick().unwrap();
@@ -92,7 +92,7 @@ fn a_synchronous_leader_steps_down_while_its_ready_is_not_advanced() {
     assert_eq!(node.role(), Role::Follower);
     node.advance(ready).unwrap();
     node.campaign().unwrap();
-    assert_eq!(node.role(), Role::Candidate, "its disk works again");
+    assert_eq!(node.role(), Role::Candidate, "the disk works again");
 }
 
 #[test]

@@ -165,7 +165,7 @@ fn operations() -> Vec<(&'static str, Operation)> {
 fn assert_stopped(node: &mut Node, what: &str) {
     assert!(!node.has_ready(), "{what}: nothing more is sent");
     for (name, operation) in operations() {
-        let answer = operation(node).expect_err("it has stopped");
+        let answer = operation(node).expect_err("the node has stopped");
         let expected = format!("the node has stopped: {REASON}");
         assert!(
             matches!(answer, Error::Stopped(_)),
@@ -236,7 +236,7 @@ fn a_node_does_not_start_if_its_storage_fails() {
         match RawNode::new(&settings(plain), storage) {
             Err(error) => assert_eq!(error.to_string(), REASON),
             Ok(_) => {
-                assert!(calls > 4, "it must have read its hard state and its log");
+                assert!(calls > 4, "the node must read its hard state and its log");
                 return;
             }
         }

@@ -91,7 +91,7 @@ impl Cluster {
     /// Proposes a command on the leader.
     pub(crate) fn propose(&mut self, command: impl Into<Bytes>) {
         let proposed = self.leader().raft.propose(command);
-        proposed.expect("the leader accepts it");
+        proposed.expect("the leader accepts the proposal");
     }
 
     /// Proposes the commands in batches, and waits until all nodes have applied each batch.
@@ -165,5 +165,5 @@ impl Cluster {
 }
 
 fn place_of(id: NodeId) -> usize {
-    usize::try_from(id - 1).expect("few nodes")
+    usize::try_from(id - 1).expect("the id fits in a `usize`")
 }

@@ -153,7 +153,7 @@ impl Node {
     }
 
     /// Returns `true` if etcd would report that the write must be synchronous: if there are
-    /// entries, or a new term or vote. The engine also reports it for a snapshot.
+    /// entries, or a new term or vote. The engine also requires a sync for a snapshot.
     pub(crate) fn must_sync(&mut self, work: &AppendWork) -> bool {
         let promises = work.hard_state.map_or(self.promised, |hard_state| {
             (hard_state.term, hard_state.vote)

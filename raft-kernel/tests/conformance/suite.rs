@@ -35,8 +35,8 @@ pub(crate) fn run_etcd_scripts<A>(
     run_all(&paths, compare, new_interpreter);
 }
 
-/// Prints a line that the test harness does not capture. It hides `println!` output when a test
-/// passes, but the names of skipped and completed scripts should be visible.
+/// Prints a line that the test harness does not capture. The harness hides `println!` output when a
+/// test passes, but the names of skipped and completed scripts should be visible.
 fn say(line: &str) {
     // Ignore errors: a closed stdout should not fail the test.
     let _ = writeln!(std::io::stdout(), "{line}");

@@ -313,7 +313,7 @@ fn storage(founding: Option<Snapshot>) -> MemoryStorage {
 }
 
 /// Returns `true` if a node that follows the protocol could send this message. The sender must be
-/// the node itself, except in a forwarded read request.
+/// `victim` itself, except in a forwarded read request.
 pub(crate) fn is_plausible(victim: &Victim, message: &Message) -> bool {
     let own = message.from == victim.config.id;
     let passed_on = matches!(message.body, MessageBody::ReadIndex { .. });

@@ -13,7 +13,7 @@ impl Network {
     }
 
     fn send(&mut self, id: NodeId, messages: Vec<Message>) {
-        let server = self.servers.get(&id).expect("a server of the test");
+        let server = self.servers.get(&id).expect("the server exists");
         for message in &messages {
             self.observer.saw_sent(server, message);
         }

@@ -21,8 +21,8 @@ pub(crate) struct Observer {
     pub(crate) committed: BTreeMap<Index, Committed>,
     configurations: BTreeMap<Index, ConfState>,
     nodes: BTreeMap<NodeId, Seen>,
-    /// The index of the last entry that the cluster's founding members wrote. Up to this index,
-    /// their configuration is ahead of what they have applied.
+    /// The index of the last entry that the cluster's founding members wrote. These members
+    /// use the configuration from those entries even before they have applied them.
     pub(crate) founded_up_to: Index,
 }
 
@@ -149,7 +149,7 @@ impl Observer {
             let known = self.written.entry(key).or_insert_with(|| found.clone());
             assert_eq!(
                 *known, found,
-                "Log Matching: n{id} has another entry of index and term {key:?}"
+                "Log Matching: n{id} has a different entry with index and term {key:?}"
             );
         }
     }
@@ -185,7 +185,7 @@ impl Observer {
             });
             assert_eq!(
                 known.entry, *entry,
-                "State Machine Safety: n{id} committed another entry"
+                "State Machine Safety: n{id} committed a different entry"
             );
         }
     }
@@ -214,7 +214,7 @@ impl Observer {
         assert_eq!(
             committed.map(|committed| &committed.entry),
             Some(entry),
-            "State Machine Safety: n{id} applied another entry"
+            "State Machine Safety: n{id} applied a different entry"
         );
     }
 
@@ -229,7 +229,7 @@ impl Observer {
         let known = known.or_insert_with(|| state.clone());
         assert_eq!(
             *known, state,
-            "n{id} has another configuration at index {}",
+            "n{id} has a different configuration at index {}",
             machine.applied
         );
     }

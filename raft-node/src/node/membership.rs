@@ -326,7 +326,7 @@ mod tests {
         let here = |nodes: &[NodeId]| nodes.iter().copied().collect::<BTreeSet<_>>();
         // Node 3 is lost. It can be removed, but the others cannot.
         assert_eq!(check_majority(&three, 3, &here(&[1, 2])), Ok(()));
-        let why = check_majority(&three, 2, &here(&[1, 2])).expect_err("1 of 2 remains");
+        let why = check_majority(&three, 2, &here(&[1, 2])).expect_err("1 of 2 is no majority");
         assert!(why.contains("[1] can be reached and [3] cannot"), "{why}");
         assert!(check_majority(&ConfState::of_voters([1]), 1, &here(&[1])).is_err());
         assert_eq!(

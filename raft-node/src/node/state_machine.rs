@@ -229,7 +229,7 @@ mod tests {
         }
 
         fn apply(&mut self, _: bool) -> (u8, bool) {
-            self.0 = self.0.checked_add(1).expect("the test stops earlier");
+            self.0 = self.0.checked_add(1).expect("the count fits in a u8");
             let thread = std::thread::current();
             (self.0, thread.name() == Some("raft-apply"))
         }
@@ -253,7 +253,7 @@ mod tests {
     async fn start(directory: &tempfile::TempDir) -> Node<Count> {
         let node = Node::<Count>::open(directory.path()).transport(MemoryTransport::default());
         let node = node.listen("one:1").start().await;
-        node.expect("it creates a cluster")
+        node.expect("the node creates a cluster")
     }
 
     #[tokio::test]
@@ -263,12 +263,12 @@ mod tests {
         let mut on_task = 0;
         for number in 1..=200 {
             let is_quick = number % 4 != 0;
-            let (count, is_on_thread) = node.propose(is_quick).await.expect("it is alone");
+            let (count, is_on_thread) = node.propose(is_quick).await.expect("a sole voter commits");
             assert_eq!(count, number);
             assert!(is_quick || is_on_thread);
             on_task += u32::from(!is_on_thread);
         }
-        assert!(on_task > 0, "the thread has applied all commands");
+        assert!(on_task > 0, "no command was applied in the node's task");
         node.stop().await;
         // After a restart, the node applies both the quick and the slow commands again, from the
         // log.
@@ -286,7 +286,7 @@ mod tests {
         type Output = ();
 
         fn new() -> Self {
-            unreachable!("it keeps its own state")
+            unreachable!("`Fragile` is created by `open`")
         }
 
         fn apply(&mut self, fails: bool) {
@@ -325,7 +325,7 @@ mod tests {
         let directory = tempfile::tempdir().expect("a directory");
         let node = Node::<Fragile>::open(directory.path()).transport(MemoryTransport::default());
         let node = node.listen("one:1").start().await;
-        let node = node.expect("it creates a cluster");
+        let node = node.expect("the node creates a cluster");
         for _ in 0..20 {
             assert_eq!(node.propose(false).await, Ok(()));
         }

@@ -24,7 +24,7 @@ use sessions::{Sessions, Verdict};
 /// A member of the cluster.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Member {
-    /// The address at which other nodes reach it: `HOST:PORT`.
+    /// The address at which other nodes reach this member: `HOST:PORT`.
     pub address: String,
     /// Chosen at random when the node was created. See
     /// [`Identity`](crate::store::Identity::incarnation).
@@ -357,7 +357,7 @@ mod tests {
 
     fn add(session: u64, sequence: u64, number: i64) -> Payload {
         let mut command = Vec::new();
-        codec::encode_into(&number, &mut command).expect("it is small");
+        codec::encode_into(&number, &mut command).expect("the command is small");
         let envelope = Envelope::Command {
             session,
             sequence,
@@ -392,7 +392,7 @@ mod tests {
             .expect("memory does not fail");
         let (last, conf_state) = (replica.applied(), replica.conf_state().clone());
         let restored = Replica::<Counter>::restore(last, conf_state, &mut &bytes[..]);
-        let mut restored = restored.expect("its own image");
+        let mut restored = restored.expect("the image is valid");
         assert_eq!(restored.apply(&entry(4, add(1, 0, 5)), None), applied(5));
         assert_eq!(restored.machine().0, 5);
     }
@@ -430,7 +430,7 @@ mod tests {
         assert_eq!(replica.members()[&3], member(7));
         let removed = ConfChange::single(Change::Remove(3));
         replica.apply(&entry(3, removed.into()), Some(ConfState::default()));
-        assert_eq!(replica.highest_id(), 3, "the id is not free again");
+        assert_eq!(replica.highest_id(), 3, "a removed id is not reused");
     }
 
     #[test]

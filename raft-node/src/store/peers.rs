@@ -120,11 +120,14 @@ mod tests {
     fn addresses_are_stored_and_can_be_edited() {
         let directory = SimulatedDirectory::new();
         let mut file = PeerFile::new(directory.clone());
-        assert_eq!(file.load().expect("there is none"), BTreeMap::new());
+        assert_eq!(file.load().expect("no file is needed"), BTreeMap::new());
         let peers = BTreeMap::from([(1, "a:1".to_owned()), (20, "[::1]:2".to_owned())]);
         file.save(&peers).expect("the disk works");
         let after = directory.after_crash(Fate::Lost);
-        assert_eq!(PeerFile::new(after).load().expect("it is there"), peers);
+        assert_eq!(
+            PeerFile::new(after).load().expect("the file is durable"),
+            peers
+        );
 
         let edited = "\u{feff}# moved\r\n 1 = a:1 \r\n\r\n20=[::1]:2";
         directory.write(NAME, edited.into());

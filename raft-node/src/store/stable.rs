@@ -28,7 +28,7 @@ pub struct Stable {
     pub identity: Identity,
     /// The latest term that the node has seen.
     pub term: Term,
-    /// The node it voted for in that term, if any.
+    /// The candidate that this node voted for in that term, if any.
     pub vote: Option<NodeId>,
 }
 
@@ -242,7 +242,7 @@ mod tests {
                 directory.fail_after(operations);
                 let mut saved = None;
                 let mut tried = None;
-                let mut file = StableFile::open(directory.clone()).expect("there is none yet");
+                let mut file = StableFile::open(directory.clone()).expect("no file is needed");
                 for term in 1..5 {
                     tried = Some(stable(term, Some(term)));
                     if file.save(&stable(term, Some(term))).is_err() {
@@ -259,7 +259,7 @@ mod tests {
                 let found = StableFile::open(after)
                     .expect("a crash does no damage")
                     .load();
-                let found = found.expect("it can be read");
+                let found = found.expect("the file is readable");
                 assert!(
                     found == saved || found == tried,
                     "{found:?}, saved {saved:?}"
@@ -271,11 +271,11 @@ mod tests {
     #[test]
     fn no_changed_byte_restores_an_older_vote() {
         let directory = SimulatedDirectory::new();
-        let mut file = StableFile::open(directory.clone()).expect("there is none yet");
+        let mut file = StableFile::open(directory.clone()).expect("no file is needed");
         for term in 1..4 {
             file.save(&stable(term, None)).expect("the disk works");
         }
-        let whole = directory.read(NAME).expect("it is there");
+        let whole = directory.read(NAME).expect("the file exists");
         for at in 0..whole.len() {
             let mut changed = whole.clone();
             changed[at] ^= 0x10;

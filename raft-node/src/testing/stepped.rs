@@ -408,7 +408,7 @@ impl<M: Machine> SteppedCluster<M> {
         running.ok_or_else(|| failed(node, "it is not running"))
     }
 
-    /// Applies an event to a node, and then does the resulting work, except for applying entries.
+    /// Passes an event to a node, and then does all the resulting work except applying entries.
     fn with(
         &mut self,
         node: NodeId,

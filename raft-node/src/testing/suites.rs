@@ -329,9 +329,9 @@ mod tests {
             segment_bytes: 1024,
             cache_bytes: 100,
         };
-        log_store(|| Wal::open(directory.clone(), settings).expect("it opens"));
+        log_store(|| Wal::open(directory.clone(), settings).expect("the log opens"));
         let directory = new();
-        stable_store(|| StableFile::open(directory.clone()).expect("it opens"));
+        stable_store(|| StableFile::open(directory.clone()).expect("the file opens"));
         let directory = new();
         peer_store(|| PeerFile::new(directory.clone()));
         let directory = new();

@@ -20,9 +20,8 @@ use super::incoming::{Arrival, Inbox};
 use super::stream::{FrameReader, FrameWriter, StreamError};
 use crate::replica::Member;
 
-/// Members announce their current addresses when they connect. This is the maximum number of such
-/// addresses that are remembered. An address is remembered only if it differs from the member's
-/// address in the log.
+/// The maximum number of announced addresses to remember. A member announces its current address
+/// when it connects. That address is remembered only if it differs from the one in the log.
 const MAX_HEARD: usize = 256;
 
 /// The maximum number of messages that wait for a peer.

@@ -253,7 +253,7 @@ mod tests {
     async fn a_frame_does_not_stay_in_the_buffer_of_the_stream() {
         let mut sent = Vec::new();
         let mut writer = FrameWriter::new(BufWriter::new(&mut sent));
-        writer.send(&7_u8).await.expect("it is in memory");
+        writer.send(&7_u8).await.expect("memory does not fail");
         assert_eq!(sent, [1, 0, 0, 0, 7]);
     }
 }

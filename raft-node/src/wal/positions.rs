@@ -136,7 +136,7 @@ impl Positions {
         }
     }
 
-    /// Removes the entries up to `before`, whose files are no longer used.
+    /// Removes the entries up to `before`. Their files are no longer used.
     pub(super) fn forget_to(&mut self, before: EntryId, first_segment: u64) {
         self.before = before;
         self.last = self.last.max(before.index);
@@ -220,7 +220,11 @@ mod tests {
         let mut log = Positions::new(EntryId::default(), 0);
         log.append(&entries(1..9, 1), at(1, 512));
         log.append(&entries(9..20, 1), at(1, 600));
-        assert_eq!(log.search_from(12), Some(at(1, 512)), "a place near by");
+        assert_eq!(
+            log.search_from(12),
+            Some(at(1, 512)),
+            "a nearby position is used"
+        );
         log.append(&entries(5..7, 2), at(1, 700));
         assert_eq!(log.last_id(), EntryId { index: 6, term: 2 });
         assert_eq!(log.search_from(4), Some(at(1, 512)));

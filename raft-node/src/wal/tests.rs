@@ -16,7 +16,7 @@ const SMALL: WalSettings = WalSettings {
 
 fn entry(index: Index, term: Term, bytes: usize) -> Entry {
     // The contents differ, so that no entry can be mistaken for another.
-    let byte = u8::try_from((index * 31 + term * 7) % 250).expect("it is small") + 1;
+    let byte = u8::try_from((index * 31 + term * 7) % 250).expect("the number is small") + 1;
     Entry {
         term,
         index,
@@ -34,24 +34,25 @@ fn all(log: &Wal<SimulatedDirectory>) -> Vec<Entry> {
     let entries = reader
         .entries(range, u64::MAX)
         .expect("the log is readable");
-    entries.expect("the range is there")
+    entries.expect("the range is in the log")
 }
 
 /// A log of several segments, with an overwritten tail and a write without entries.
 fn example() -> (SimulatedDirectory, Vec<Entry>) {
     let directory = SimulatedDirectory::new();
-    let mut log = open(&directory).expect("an empty directory");
+    let mut log = open(&directory).expect("a new log is created");
     for index in 1..=12 {
-        log.append(&[entry(index, 1, 100)]).expect("it follows");
+        log.append(&[entry(index, 1, 100)])
+            .expect("the entry is next");
         log.sync().expect("the disk works");
     }
     log.append(&[entry(10, 2, 700), entry(11, 2, 0)])
-        .expect("it replaces");
+        .expect("entries can be replaced");
     log.set_commit(9);
     log.sync().expect("the disk works");
     log.set_commit(10);
     log.sync().expect("the disk works");
-    log.append(&[entry(12, 3, 5)]).expect("it follows");
+    log.append(&[entry(12, 3, 5)]).expect("the entry is next");
     log.sync().expect("the disk works");
     let entries = all(&log);
     assert_eq!(entries.len(), 12);
@@ -61,18 +62,18 @@ fn example() -> (SimulatedDirectory, Vec<Entry>) {
 #[test]
 fn synced_entries_survive_a_crash_and_others_do_not() {
     let (directory, entries) = example();
-    let mut log = open(&directory).expect("it is whole");
+    let mut log = open(&directory).expect("the log is intact");
     assert_eq!((all(&log), log.commit()), (entries.clone(), 10));
-    log.append(&[entry(13, 3, 9)]).expect("it follows");
+    log.append(&[entry(13, 3, 9)]).expect("the entry is next");
 
-    let log = open(&directory.after_crash(Fate::Lost)).expect("it is whole");
+    let log = open(&directory.after_crash(Fate::Lost)).expect("the log is intact");
     assert_eq!((all(&log), log.commit()), (entries, 10));
 }
 
 #[test]
 fn entries_from_files_and_from_the_cache_are_the_same() {
     let (directory, entries) = example();
-    let log = open(&directory).expect("it is whole");
+    let log = open(&directory).expect("the log is intact");
     let reader = log.reader();
     for from in 1..=12 {
         for to in from + 1..=13 {
@@ -80,9 +81,9 @@ fn entries_from_files_and_from_the_cache_are_the_same() {
             let range = from as u64..to as u64;
             let read = reader
                 .entries(range.clone(), u64::MAX)
-                .expect("whole files");
+                .expect("the files are intact");
             assert_eq!(read.as_deref(), Some(expected), "{range:?}");
-            let one = reader.entries(range, 0).expect("whole files");
+            let one = reader.entries(range, 0).expect("the files are intact");
             assert_eq!(
                 one.as_deref(),
                 Some(&expected[..1]),
@@ -103,11 +104,11 @@ fn entries_from_files_and_from_the_cache_are_the_same() {
 #[test]
 fn no_changed_byte_or_truncation_silently_loses_an_entry() {
     let (directory, entries) = example();
-    let names = directory.names().expect("it lists");
+    let names = directory.names().expect("listing works");
     let names = names.iter().filter(|name| segment::number(name).is_some());
     let (mut reported, mut harmless) = (0, 0);
     for name in names {
-        let whole = directory.read(name).expect("it is there");
+        let whole = directory.read(name).expect("the file exists");
         let mut judge = |bytes: Vec<u8>, what: String| {
             let copy = directory.after_crash(Fate::Kept);
             copy.write(name, bytes);
@@ -118,7 +119,10 @@ fn no_changed_byte_or_truncation_silently_loses_an_entry() {
                 }
                 Err(LogError::Damaged { file, .. }) => {
                     reported += 1;
-                    assert!(file.ends_with(name), "{file} is named for {name}: {what}");
+                    assert!(
+                        file.ends_with(name),
+                        "the error names {file}, not {name}: {what}"
+                    );
                 }
                 Err(error) => panic!("{name}: {what}: {error}"),
             }
@@ -154,11 +158,12 @@ fn a_zeroed_sector_before_a_valid_frame_is_damage() {
         segment_bytes: 8192,
         ..SMALL
     };
-    let mut log = Wal::open(directory.clone(), settings).expect("an empty directory");
+    let mut log = Wal::open(directory.clone(), settings).expect("a new log is created");
     let mut last_frame = 0;
     for index in 1..=12 {
-        last_frame = usize::try_from(log.segment.end).expect("it is small");
-        log.append(&[entry(index, 1, 200)]).expect("it follows");
+        last_frame = usize::try_from(log.segment.end).expect("the number is small");
+        log.append(&[entry(index, 1, 200)])
+            .expect("the entry is next");
         log.sync().expect("the disk works");
     }
     let name = segment::name(1);
@@ -166,7 +171,7 @@ fn a_zeroed_sector_before_a_valid_frame_is_damage() {
     assert!(sectors.len() > 3, "{sectors:?}");
     for sector in sectors {
         let copy = directory.after_crash(Fate::Kept);
-        let mut bytes = copy.read(&name).expect("it is there");
+        let mut bytes = copy.read(&name).expect("the file exists");
         bytes[sector * SECTOR..][..SECTOR].fill(0);
         copy.write(&name, bytes);
         let error = Wal::open(copy, settings).err();
@@ -178,21 +183,21 @@ fn a_zeroed_sector_before_a_valid_frame_is_damage() {
 #[test]
 fn the_error_names_a_missing_segment() {
     let (directory, _) = example();
-    let names = directory.names().expect("it lists");
+    let names = directory.names().expect("listing works");
     assert!(names.len() > 2, "{names:?}");
     let copy = directory.after_crash(Fate::Kept);
-    copy.remove(&names[1]).expect("it is there");
-    let missing = open(&copy).err().expect("a gap").to_string();
+    copy.remove(&names[1]).expect("the file exists");
+    let missing = open(&copy).err().expect("a segment is missing").to_string();
     assert!(
         missing.contains(&names[1]) && missing.contains("missing"),
         "{missing}"
     );
 
-    // A missing last segment is detected because the segment before it is then too short: that
-    // segment was truncated when the last one was created.
+    // A missing last segment is detected because the segment before it is shorter than its header
+    // says. A segment is truncated only after its successor has been created.
     let copy = directory.after_crash(Fate::Kept);
-    let last = names.last().expect("there are some");
-    copy.remove(last).expect("it is there");
+    let last = names.last().expect("the log has files");
+    copy.remove(last).expect("the file exists");
     assert!(matches!(
         open(&copy),
         Err(LogError::Damaged {
@@ -212,7 +217,7 @@ fn a_report_shows_the_readable_part_of_a_damaged_log() {
     assert_eq!(written, 15, "three were replaced");
 
     let name = segment::name(2);
-    let mut bytes = directory.read(&name).expect("it is there");
+    let mut bytes = directory.read(&name).expect("the file exists");
     bytes[700] ^= 1;
     directory.write(&name, bytes);
     let before = directory.operations();
@@ -248,10 +253,10 @@ fn a_report_shows_the_readable_part_of_a_damaged_log() {
 #[test]
 fn a_report_is_correct_wherever_the_damage_is() {
     let (directory, entries) = example();
-    let names = directory.names().expect("it lists");
+    let names = directory.names().expect("listing works");
     let (whole, _) = read_stopped(&directory).expect("the log is readable");
     for (place, name) in names.iter().enumerate() {
-        let bytes = directory.read(name).expect("it is there");
+        let bytes = directory.read(name).expect("the file exists");
         let missing = std::iter::once(None);
         let changed = (0..bytes.len()).step_by(61).map(|at| {
             let mut changed = bytes.clone();
@@ -262,17 +267,19 @@ fn a_report_is_correct_wherever_the_damage_is() {
             let copy = directory.after_crash(Fate::Kept);
             match changed {
                 Some(changed) => copy.write(name, changed),
-                None => copy.remove(name).expect("it is there"),
+                None => copy.remove(name).expect("the file exists"),
             }
             let (report, reader) = read_stopped(&copy).expect("the log is readable");
             let range = report.before_first.index + 1..report.last.index + 1;
-            let read = reader.entries(range.clone(), u64::MAX).expect("intact");
+            let read = reader
+                .entries(range.clone(), u64::MAX)
+                .expect("the range is intact");
             if report.damage.is_none() {
                 continue;
             }
             for entry in read.unwrap_or_default() {
                 // Entries 10 to 12 were replaced later, perhaps after the damage.
-                let original = &entries[usize::try_from(entry.index).expect("small") - 1];
+                let original = &entries[usize::try_from(entry.index).expect("the index fits") - 1];
                 assert!(entry == *original || entry.index >= 10, "{name}: {entry:?}");
             }
             let intact = place.saturating_sub(1);
@@ -289,23 +296,26 @@ fn a_report_is_correct_wherever_the_damage_is() {
 fn a_segment_of_another_log_is_refused() {
     let ((directory, _), (other, _)) = (example(), example());
     let name = segment::name(2);
-    directory.write(&name, other.read(&name).expect("it is there"));
-    let error = open(&directory).err().expect("it does not fit").to_string();
+    directory.write(&name, other.read(&name).expect("the file exists"));
+    let error = open(&directory)
+        .err()
+        .expect("the segment is foreign")
+        .to_string();
     assert!(error.contains("belongs to another log"), "{error}");
 }
 
 #[test]
 fn a_snapshot_restarts_the_log() {
     let (directory, _) = example();
-    let mut log = open(&directory).expect("it is whole");
-    log.append(&[entry(13, 3, 9)]).expect("it follows");
+    let mut log = open(&directory).expect("the log is intact");
+    log.append(&[entry(13, 3, 9)]).expect("the entry is next");
     let last = EntryId { index: 90, term: 4 };
     log.begin_after(last).expect("the disk works");
     assert_eq!(log.reader().before_first(), last);
     log.append(&[entry(91, 4, 10)])
-        .expect("it follows the snapshot");
+        .expect("the entry follows the snapshot");
     log.sync().expect("the disk works");
-    let log = open(&directory.after_crash(Fate::Lost)).expect("it is whole");
+    let log = open(&directory.after_crash(Fate::Lost)).expect("the log is intact");
     assert_eq!(log.reader().before_first(), last);
     assert_eq!((all(&log), log.commit()), (vec![entry(91, 4, 10)], 90));
 }
@@ -313,23 +323,23 @@ fn a_snapshot_restarts_the_log() {
 #[test]
 fn compaction_removes_files_but_no_needed_entries() {
     let (directory, entries) = example();
-    let mut log = open(&directory).expect("it is whole");
-    let before = directory.names().expect("it lists").len();
+    let mut log = open(&directory).expect("the log is intact");
+    let before = directory.names().expect("listing works").len();
     log.compact(8).expect("the disk works");
     let first = log.reader().before_first().index;
     assert!((3..=8).contains(&first), "{first}");
-    assert!(directory.names().expect("it lists").len() < before);
-    let kept = &entries[usize::try_from(first).expect("it is small")..];
+    assert!(directory.names().expect("listing works").len() < before);
+    let kept = &entries[usize::try_from(first).expect("the number is small")..];
     assert_eq!(all(&log), kept);
     assert_eq!(log.reader().term(first), Some(1));
-    let log = open(&directory.after_crash(Fate::Lost)).expect("it is whole");
+    let log = open(&directory.after_crash(Fate::Lost)).expect("the log is intact");
     assert_eq!(all(&log), kept);
 }
 
 #[test]
 fn entries_that_do_not_follow_are_refused_and_change_nothing() {
     let (directory, entries) = example();
-    let mut log = open(&directory).expect("it is whole");
+    let mut log = open(&directory).expect("the log is intact");
     for wrong in [
         vec![entry(14, 3, 1)],
         vec![entry(13, 3, 1), entry(15, 3, 1)],
@@ -343,11 +353,13 @@ fn entries_that_do_not_follow_are_refused_and_change_nothing() {
 #[test]
 fn a_compacted_entry_cannot_be_replaced() {
     let (directory, _) = example();
-    let mut log = open(&directory).expect("it is whole");
+    let mut log = open(&directory).expect("the log is intact");
     let last = EntryId { index: 90, term: 4 };
     log.begin_after(last).expect("the disk works");
     for found in [1, 90] {
-        let refused = log.append(&[entry(found, 4, 1)]).expect_err("it is gone");
+        let refused = log
+            .append(&[entry(found, 4, 1)])
+            .expect_err("the entry was compacted");
         assert!(matches!(refused, LogError::Compacted { first: 91, found: it } if it == found));
         assert_eq!(
             refused.to_string(),
@@ -357,15 +369,15 @@ fn a_compacted_entry_cannot_be_replaced() {
             )
         );
     }
-    log.append(&[entry(91, 4, 1)]).expect("it follows");
+    log.append(&[entry(91, 4, 1)]).expect("the entry is next");
 }
 
 #[test]
 fn after_a_failure_the_log_refuses_writes() {
     let (directory, _) = example();
-    let mut log = open(&directory).expect("it is whole");
+    let mut log = open(&directory).expect("the log is intact");
     directory.fail_after(1);
-    log.append(&[entry(13, 3, 9)]).expect("it follows");
+    log.append(&[entry(13, 3, 9)]).expect("the entry is next");
     assert!(matches!(log.sync(), Err(LogError::Io { .. })));
     assert!(matches!(log.sync(), Err(LogError::FailedBefore(_))));
 }
@@ -550,7 +562,7 @@ proptest! {
 #[test]
 fn preparing_space_overwrites_no_frame_and_extends_no_file() {
     let place = tempfile::tempdir().expect("a directory");
-    let directory = crate::disk::RealDirectory::open(place.path()).expect("it exists");
+    let directory = crate::disk::RealDirectory::open(place.path()).expect("the directory exists");
     let settings = WalSettings {
         segment_bytes: 700_001,
         ..WalSettings::default()
@@ -562,7 +574,8 @@ fn preparing_space_overwrites_no_frame_and_extends_no_file() {
         // The large frame ends after the prepared space.
         for size in [10, 300_000, 10, 20_000, 20_000] {
             index += 1;
-            log.append(&[entry(index, 1, size)]).expect("it follows");
+            log.append(&[entry(index, 1, size)])
+                .expect("the entry is next");
             log.sync().expect("the disk works");
             let length = log.segment.file.length().expect("the disk works");
             assert_eq!(length, settings.segment_bytes);

@@ -151,7 +151,7 @@ impl<M: Machine, R> Applying<M, R> {
         entries.iter().all(|entry| self.replica.is_quick(entry))
     }
 
-    /// Whether reads are waiting, or the state is due to be saved or written as a snapshot.
+    /// Whether reads are waiting, or whether the state is due to be saved or written as a snapshot.
     pub(crate) fn has_more_to_do(&self) -> bool {
         let is_due = self.has_reached_limit() || self.keeps_state && self.machine().wants_save();
         is_due || !self.waiting.is_empty()

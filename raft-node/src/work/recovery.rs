@@ -79,7 +79,7 @@ where
     })
 }
 
-/// Restores a snapshot over the state of `replica`.
+/// Replaces the state of `replica` with that of a snapshot.
 pub(super) fn restore<M: Machine>(
     replica: Replica<M>,
     snapshot: &SnapshotInfo,

@@ -26,16 +26,18 @@ async fn a_restarted_node_has_all_its_data() {
         .node("one")
         .start()
         .await
-        .expect("it creates a cluster");
+        .expect("the node creates a cluster");
     for number in 0..100 {
-        node.propose(number).await.expect("it is alone");
+        node.propose(number)
+            .await
+            .expect("a single node can commit");
     }
     node.stop().await;
     assert!(matches!(
         node.propose(1).await,
         Err(Error::NotDone(Reason::Stopped(_)))
     ));
-    let node = site.node("one").start().await.expect("it restarts");
+    let node = site.node("one").start().await.expect("the node restarts");
     let list = node.read(|list| list.0.clone()).await;
     assert_eq!(list, Ok((0..100).collect()));
 }
@@ -44,7 +46,7 @@ async fn a_restarted_node_has_all_its_data() {
 async fn two_of_three_nodes_continue_and_one_alone_does_not() {
     let site = Site::new();
     let [one, two, three] = site.three().await;
-    one.propose(1).await.expect("all are there");
+    one.propose(1).await.expect("all nodes are running");
     three.stop().await;
     assert_eq!(two.propose(2).await, Ok(2));
     two.stop().await;
@@ -56,7 +58,7 @@ async fn two_of_three_nodes_continue_and_one_alone_does_not() {
     let stale = one.read_stale(|list| list.0[..2].to_vec()).await;
     assert_eq!(stale, Ok(vec![1, 2]));
 
-    let two = site.node("two").start().await.expect("it restarts");
+    let two = site.node("two").start().await.expect("the node restarts");
     let next = within(Duration::from_secs(20), || two.propose(4)).await;
     assert!(
         (3..=4).contains(&next),
@@ -73,25 +75,25 @@ async fn dropping_the_future_of_a_command_never_applies_it_twice() {
         let _ = tokio::time::timeout(Duration::from_micros(200), proposing).await;
     }
     one.propose(99).await.expect("the cluster still works");
-    let list = two.read(List::clone).await.expect("it answers");
+    let list = two.read(List::clone).await.expect("the node answers");
     let mut numbers = list.0.clone();
     numbers.sort_unstable();
     numbers.dedup();
-    assert_eq!(numbers.len(), list.0.len(), "none was applied twice");
+    assert_eq!(numbers.len(), list.0.len(), "no command was applied twice");
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_lost_member_is_replaced_in_one_step() {
     let site = Site::new();
     let [one, two, three] = site.three().await;
-    one.propose(7).await.expect("all are there");
+    one.propose(7).await.expect("all nodes are running");
     let lost = three.id();
     three.stop().await;
 
     let refused = one
         .remove(two.id())
         .await
-        .expect_err("one of two would remain");
+        .expect_err("only one of two voters would be running");
     assert!(
         refused.to_string().contains("would have no majority"),
         "{refused}"
@@ -103,7 +105,7 @@ async fn a_lost_member_is_replaced_in_one_step() {
         .replace(lost)
         .start()
         .await;
-    let four = four.expect("it joins");
+    let four = four.expect("the node joins");
     until(&one, |status| {
         !status.members.contains_key(&lost) && status.voters.len() == 3
     })
@@ -118,13 +120,13 @@ async fn a_lost_member_is_replaced_in_one_step() {
 async fn a_node_leaves_and_the_others_continue() {
     let site = Site::new();
     let [one, two, three] = site.three().await;
-    one.leave().await.expect("two remain");
+    one.leave().await.expect("two members remain");
     assert_eq!(
         within(Duration::from_secs(20), || three.propose(5)).await,
         1
     );
     until(&two, |status| status.voters.len() == 2).await;
-    two.leave().await.expect("one remains");
+    two.leave().await.expect("one member remains");
     let last = within(Duration::from_secs(20), || three.propose(6)).await;
     assert_eq!(last, 2);
     let refused = three.leave().await.expect_err("nobody would remain");
@@ -142,13 +144,13 @@ async fn a_removed_node_stops_and_says_why_even_if_it_was_down() {
     let site = Site::new();
     let [one, two, three] = site.three().await;
     three.stop().await;
-    one.remove(three.id()).await.expect("two remain");
-    let three = site.node("three").start().await.expect("it has its data");
+    one.remove(three.id()).await.expect("two members remain");
+    let three = site.node("three").start().await.expect("the node restarts");
     let why = three.stopped_because().await;
     assert!(why.contains("removed from its cluster"), "{why}");
 
     // This node is running, but does not learn about its removal from the log either.
-    one.remove(two.id()).await.expect("one remains");
+    one.remove(two.id()).await.expect("one member remains");
     let why = two.stopped_because().await;
     assert!(why.contains("removed from its cluster"), "{why}");
     assert_eq!(one.propose(5).await, Ok(1));
@@ -158,21 +160,21 @@ async fn a_removed_node_stops_and_says_why_even_if_it_was_down() {
 async fn a_new_member_gets_a_snapshot_if_the_log_was_compacted() {
     let site = Site::new();
     let one = site.node("one").snapshots(50, u64::MAX, 10).start().await;
-    let one = one.expect("it creates a cluster");
+    let one = one.expect("the node creates a cluster");
     for number in 0..500 {
-        one.propose(number).await.expect("it is alone");
+        one.propose(number).await.expect("a single node can commit");
     }
     let two = site
         .node("two")
         .join(one.address())
         .start()
         .await
-        .expect("it joins");
+        .expect("the node joins");
     assert_eq!(two.read(|list| list.0.len()).await, Ok(500));
     until(&two, |status| status.voters.len() == 2).await;
-    two.propose(500).await.expect("both are there");
+    two.propose(500).await.expect("both nodes are running");
     two.stop().await;
-    let two = site.node("two").start().await.expect("it restarts");
+    let two = site.node("two").start().await.expect("the node restarts");
     let list = within(Duration::from_secs(20), || two.read(|list| list.0.clone())).await;
     assert_eq!(list, (0..=500).collect::<Vec<_>>());
 }
@@ -197,7 +199,7 @@ async fn requests_beyond_a_limit_are_refused_and_the_error_names_it() {
     let node = Node::<Last>::open(place.path())
         .start()
         .await
-        .expect("it creates a cluster");
+        .expect("the node creates a cluster");
     let large = (2 << 20) - 100;
     assert_eq!(node.propose(vec![1; large]).await, Ok(large));
     let refused = node.propose(vec![1; 2 << 20]).await;
@@ -245,7 +247,7 @@ async fn the_largest_command_and_a_larger_output_reach_all_nodes() {
             "" => node.start().await,
             member => node.join(member).start().await,
         };
-        started.expect("it starts")
+        started.expect("the node starts")
     };
     let one = start("one", "").await;
     let two = start("two", one.address()).await;
@@ -271,8 +273,13 @@ async fn a_directory_in_use_and_a_wrong_id_are_refused() {
         .node("one")
         .start()
         .await
-        .expect("it creates a cluster");
-    let second = site.node("one").start().await.err().expect("it is in use");
+        .expect("the node creates a cluster");
+    let second = site
+        .node("one")
+        .start()
+        .await
+        .err()
+        .expect("the directory is in use");
     assert!(second.to_string().contains("in use by process"), "{second}");
     one.stop().await;
     let other = site
@@ -281,7 +288,7 @@ async fn a_directory_in_use_and_a_wrong_id_are_refused() {
         .start()
         .await
         .err()
-        .expect("it is node 1");
+        .expect("the wrong id is refused");
     assert!(
         other.to_string().contains("holds node 1, not node 9"),
         "{other}"
@@ -294,9 +301,12 @@ async fn every_node_knows_the_leader_and_the_term() {
     let nodes = site.three().await;
     let mut known = nodes[0].leadership();
     let before = known.wait_for(|now| now.leader.is_some()).await;
-    let before = *before.expect("it runs");
+    let before = *before.expect("the node is running");
     let is_leader = |node: &&Node<List>| before.leader == Some(node.id());
-    let stopped = nodes.iter().find(is_leader).expect("it is a member");
+    let stopped = nodes
+        .iter()
+        .find(is_leader)
+        .expect("the leader is a member");
     let mut known_to_it = stopped.leadership();
     stopped.stop().await;
     assert_eq!(known_to_it.borrow_and_update().leader, None);
@@ -308,7 +318,7 @@ async fn every_node_knows_the_leader_and_the_term() {
         let mut known = node.leadership();
         let is_new = |now: &Leadership| now.leader.is_some() && now.leader != before.leader;
         let after = known.wait_for(is_new).await;
-        assert!(after.expect("it runs").term > before.term);
+        assert!(after.expect("the node is running").term > before.term);
     }
 }
 
@@ -319,10 +329,13 @@ async fn members_that_all_moved_find_each_other_through_one_of_them() {
         node.stop().await;
     }
     let moved = |name: &str| site.node(name).listen(format!("moved-{name}:0"));
-    let one = moved("one").start().await.expect("it restarts");
+    let one = moved("one").start().await.expect("the node restarts");
     let two = moved("two").join(one.address()).start().await;
     let three = moved("three").join(one.address()).start().await;
-    let (two, _three) = (two.expect("it restarts"), three.expect("it restarts"));
+    let (two, _three) = (
+        two.expect("the node restarts"),
+        three.expect("the node restarts"),
+    );
     assert_eq!(within(Duration::from_secs(20), || two.propose(1)).await, 1);
     until(&two, |status| {
         let mut addresses = status.members.values();
@@ -339,7 +352,7 @@ async fn a_node_takes_its_earlier_port_so_that_the_others_find_it() {
     for node in nodes {
         node.stop().await;
     }
-    let start = async |name: &str| site.node(name).start().await.expect("it restarts");
+    let start = async |name: &str| site.node(name).start().await.expect("the node restarts");
     let again = [start("one").await, start("two").await, start("three").await];
     assert_eq!(
         again.each_ref().map(|node| node.address().to_owned()),
@@ -357,16 +370,16 @@ async fn no_id_is_used_twice() {
     let [one, _two, three] = site.three().await;
     let gone = three.id();
     three.stop().await;
-    one.remove(gone).await.expect("two remain");
+    one.remove(gone).await.expect("two members remain");
     let again = site.node("four").id(gone).join(one.address()).start().await;
-    let refused = again.err().expect("the id was used").to_string();
+    let refused = again.err().expect("a used id is refused").to_string();
     assert!(refused.contains("ids are not used twice"), "{refused}");
     let four = site
         .node("five")
         .join(one.address())
         .start()
         .await
-        .expect("it joins");
+        .expect("the node joins");
     assert!(four.id() > gone, "{}", four.id());
 }
 
@@ -376,7 +389,7 @@ async fn nodes_that_join_at_the_same_time_get_different_ids() {
     let [one, two, three] = site.three().await;
     let join = async |name: &str, member: &str| {
         let node = site.node(name).join(member).start().await;
-        node.expect("it joins")
+        node.expect("the node joins")
     };
     let (four, five, six) = tokio::join!(
         join("four", one.address()),
@@ -396,7 +409,7 @@ async fn a_node_whose_state_machine_panics_stops_and_says_so() {
         .node("one")
         .start()
         .await
-        .expect("it creates a cluster");
+        .expect("the node creates a cluster");
     let read = node.read(|_| panic!("a mistake of the user")).await;
     // Accept any reason: the read may time out while the backtrace is being printed.
     assert!(matches!(read, Err(Error::NotDone(_))), "{read:?}");
@@ -408,12 +421,12 @@ async fn a_node_whose_state_machine_panics_stops_and_says_so() {
 async fn a_node_without_its_vote_does_not_start() {
     let site = Site::new();
     let node = site.node("one").start().await;
-    let node = node.expect("it creates a cluster");
-    node.propose(1).await.expect("it is alone");
+    let node = node.expect("the node creates a cluster");
+    node.propose(1).await.expect("a single node can commit");
     node.stop().await;
-    std::fs::remove_file(site.directory("one").join("vote")).expect("it is there");
+    std::fs::remove_file(site.directory("one").join("vote")).expect("the vote file exists");
     let refused = site.node("one").start().await;
-    let refused = refused.err().expect("its vote is gone").to_string();
+    let refused = refused.err().expect("the start is refused").to_string();
     assert!(refused.contains("the file `vote` is missing"), "{refused}");
 }
 
@@ -424,13 +437,13 @@ async fn a_node_without_its_log_does_not_start() {
         .node("one")
         .start()
         .await
-        .expect("it creates a cluster");
-    node.propose(1).await.expect("it is alone");
+        .expect("the node creates a cluster");
+    node.propose(1).await.expect("a single node can commit");
     node.stop().await;
-    for file in std::fs::read_dir(site.directory("one")).expect("it is there") {
-        let path = file.expect("it can be read").path();
+    for file in std::fs::read_dir(site.directory("one")).expect("the directory exists") {
+        let path = file.expect("the directory can be read").path();
         if path.extension().is_some_and(|extension| extension == "log") {
-            std::fs::remove_file(path).expect("it can be removed");
+            std::fs::remove_file(path).expect("the file can be removed");
         }
     }
     let refused = site
@@ -438,7 +451,7 @@ async fn a_node_without_its_log_does_not_start() {
         .start()
         .await
         .err()
-        .expect("its log is gone");
+        .expect("the start is refused");
     assert!(
         refused.to_string().contains("files of the log are missing"),
         "{refused}"

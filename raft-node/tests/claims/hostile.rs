@@ -30,7 +30,7 @@ async fn invalid_input_does_not_stop_a_node() {
     let node = Node::<List>::open(place.path())
         .start()
         .await
-        .expect("it creates a cluster");
+        .expect("the node creates a cluster");
     let address = node.address().to_owned();
     let inputs: Vec<Vec<u8>> = vec![
         Vec::new(),
@@ -67,12 +67,12 @@ async fn a_node_that_cannot_ever_join_stops_with_the_reason() {
     let join = async |name: &str, address: &str| {
         let node = Node::<List>::open(place.path().join(name)).join(address);
         let joined = tokio::time::timeout(Duration::from_secs(20), node.id(1).start());
-        let joined = joined.await.expect("it does not try again");
-        joined.err().expect("it cannot join").to_string()
+        let joined = joined.await.expect("the node gives up in time");
+        joined.err().expect("the node cannot join").to_string()
     };
 
     let web = TcpListener::bind("127.0.0.1:0").expect("a port is free");
-    let address = web.local_addr().expect("it listens").to_string();
+    let address = web.local_addr().expect("the server listens").to_string();
     let server = std::thread::spawn(move || {
         let (mut stream, _) = web.accept().expect("the node connects");
         // Ignore errors: the node may have closed the connection.
@@ -81,10 +81,10 @@ async fn a_node_that_cannot_ever_join_stops_with_the_reason() {
     });
     let why = join("two", &address).await;
     assert!(why.contains("the peer uses another protocol"), "{why}");
-    server.join().expect("it has answered");
+    server.join().expect("the server does not panic");
 
     let one = Node::<List>::open(place.path().join("one")).start().await;
-    let one = one.expect("it creates a cluster");
+    let one = one.expect("the node creates a cluster");
     let why = join("three", one.address()).await;
     assert!(why.contains("node 1 is already a member"), "{why}");
 }
@@ -93,7 +93,7 @@ async fn a_node_that_cannot_ever_join_stops_with_the_reason() {
 async fn a_node_of_another_version_is_told_why_it_is_refused() {
     let place = tempfile::tempdir().expect("a temporary directory");
     let node = Node::<List>::open(place.path()).start().await;
-    let node = node.expect("it creates a cluster");
+    let node = node.expect("the node creates a cluster");
     let address = node.address().to_owned();
     let hello = [&[6, 0, 0, 0][..], b"RSRN", &[9, 9]].concat();
     let answer = tokio::task::spawn_blocking(move || send(&address, &hello)).await;

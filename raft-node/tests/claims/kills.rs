@@ -50,7 +50,7 @@ where
     if let Ok(member) = std::env::var("NODE_JOIN") {
         node = node.join(member);
     }
-    let node = node.start().await.expect("it starts");
+    let node = node.start().await.expect("the node starts");
     println!("\n> ready {}", node.address());
     for line in std::io::stdin().lines() {
         let line = line.expect("the test writes text");
@@ -89,9 +89,9 @@ impl Process {
         if keeps_state {
             command.env("NODE_KEEPS_STATE", "1");
         }
-        let mut child = command.spawn().expect("it starts");
-        let input = child.stdin.take().expect("it was piped");
-        let output = child.stdout.take().expect("it was piped");
+        let mut child = command.spawn().expect("the process starts");
+        let input = child.stdin.take().expect("stdin is piped");
+        let output = child.stdout.take().expect("stdout is piped");
         let (send, replies) = channel();
         std::thread::spawn(move || {
             for line in BufReader::new(output).lines().map_while(Result::ok) {
@@ -119,8 +119,8 @@ impl Process {
     }
 
     fn kill(&mut self) {
-        self.child.kill().expect("it can be killed");
-        self.child.wait().expect("it has ended");
+        self.child.kill().expect("the process can be killed");
+        self.child.wait().expect("the process has ended");
     }
 }
 
@@ -140,7 +140,7 @@ enum Reply {
 
 fn parse_reply(line: &str) -> Reply {
     match line.split_once(' ') {
-        Some(("done", place)) => Reply::Place(place.parse().expect("a place")),
+        Some(("done", place)) => Reply::Place(place.parse().expect("a position in the list")),
         Some(("refused", _)) => Reply::Refused,
         _ => Reply::Unknown,
     }
@@ -166,7 +166,7 @@ fn kill_repeatedly(keeps_state: bool) {
     for id in 0..3 {
         let node = Process::start(&directory(id), member.as_deref(), keeps_state);
         let ready = node.next_reply();
-        let address = ready.strip_prefix("ready ").expect("it is ready");
+        let address = ready.strip_prefix("ready ").expect("the node is ready");
         member.get_or_insert(address.to_owned());
         nodes.push(node);
     }
@@ -198,7 +198,7 @@ fn kill_repeatedly(keeps_state: bool) {
         }
         let victims: Vec<usize> = match round % 4 {
             0 => vec![0, 1, 2],
-            1 => vec![usize::try_from(round / 4 % 3).expect("it is small")],
+            1 => vec![usize::try_from(round / 4 % 3).expect("the index is small")],
             2 => vec![0, 2],
             _ => vec![1],
         };

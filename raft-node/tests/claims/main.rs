@@ -12,7 +12,10 @@ mod own_state;
 #[test]
 fn the_readme_shows_the_example_in_at_most_thirty_lines() {
     let example = include_str!("../../examples/counter.rs");
-    let program = example.split_once("\n\n").expect("a heading").1;
+    let program = example
+        .split_once("\n\n")
+        .expect("the example has a header")
+        .1;
     // The anchors are for chapter 13, which also shows the program.
     let program = program.trim_end_matches("// ANCHOR_END: counter\n");
     assert!(include_str!("../../README.md").contains(program));

@@ -65,10 +65,14 @@ impl Site {
             .node("one")
             .start()
             .await
-            .expect("it creates a cluster");
+            .expect("the node creates a cluster");
         let two = self.node("two").join(one.address()).start().await;
         let three = self.node("three").join(one.address()).start().await;
-        let nodes = [one, two.expect("it joins"), three.expect("it joins")];
+        let nodes = [
+            one,
+            two.expect("the node joins"),
+            three.expect("the node joins"),
+        ];
         for node in &nodes {
             until(node, |status| status.voters.len() == 3).await;
         }
@@ -80,7 +84,7 @@ impl Site {
 pub(crate) async fn until<M: Machine>(node: &Node<M>, is_right: impl Fn(&Status) -> bool) {
     let deadline = Instant::now() + Duration::from_secs(30);
     loop {
-        let status = node.status().await.expect("it runs");
+        let status = node.status().await.expect("the node is running");
         if is_right(&status) {
             return;
         }

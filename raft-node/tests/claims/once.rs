@@ -32,16 +32,16 @@ fn text(number: u64, length: usize) -> String {
 }
 
 fn key(name: &impl ToString) -> Key {
-    Key::new(name.to_string()).expect("it is short")
+    Key::new(name.to_string()).expect("the key is short")
 }
 
 /// Returns the state machine as restored from its own snapshot.
 fn restarted<M: Machine>(machine: &M) -> M {
     let mut snapshot = Vec::new();
-    let image = machine.image().expect("memory does not fail");
-    image(&mut snapshot).expect("memory does not fail");
+    let image = machine.image().expect("writing to memory succeeds");
+    image(&mut snapshot).expect("writing to memory succeeds");
     let mut rest = &snapshot[..];
-    let restored = M::restore(&mut rest).expect("its own image");
+    let restored = M::restore(&mut rest).expect("the snapshot is valid");
     assert!(rest.is_empty(), "everything is read");
     restored
 }
@@ -140,18 +140,21 @@ fn the_oldest_key_is_forgotten_beyond_the_limit() {
     let mut texts = Once::<Texts>::new();
     let mut ask = |number: usize| {
         let output = texts.apply(Keyed::new(1, Some(key(&number))));
-        output.expect("the same command").trim().to_owned()
+        output
+            .expect("the key matches the command")
+            .trim()
+            .to_owned()
     };
     for number in 1..=MAX_KEYS {
         ask(number);
     }
-    assert_eq!(ask(1), "1", "the last {MAX_KEYS} are remembered");
+    assert_eq!(ask(1), "1", "the last {MAX_KEYS} keys are remembered");
     ask(MAX_KEYS + 1);
     assert_eq!(ask(2), "2");
     assert_eq!(
         ask(1),
         (MAX_KEYS + 2).to_string(),
-        "the first is applied again"
+        "the first command is applied again"
     );
 }
 
@@ -167,8 +170,8 @@ fn a_snapshot_without_keys_is_refused() {
     let mut plain = List(vec![1, 2, 3]);
     StateMachine::apply(&mut plain, 4);
     let mut snapshot = Vec::new();
-    let image = plain.image().expect("memory does not fail");
-    image(&mut snapshot).expect("memory does not fail");
+    let image = plain.image().expect("writing to memory succeeds");
+    image(&mut snapshot).expect("writing to memory succeeds");
     assert!(Once::<List>::restore(&mut &snapshot[..]).is_err());
 }
 
@@ -185,7 +188,7 @@ async fn a_retried_request_is_applied_once_whichever_node_gets_it() {
         if let Some(member) = member {
             node = node.join(member);
         }
-        node.start().await.expect("it starts")
+        node.start().await.expect("the node starts")
     };
     let one = start("one", None).await;
     let two = start("two", Some(one.address())).await;
@@ -212,9 +215,13 @@ async fn a_retried_request_is_applied_once_whichever_node_gets_it() {
     }
     let read = || nodes[0].read(|once| once.machine().0.clone());
     let list = within(Duration::from_secs(20), read).await;
-    assert_eq!(list.len() as u64, CLIENTS * REQUESTS, "each counts once");
+    assert_eq!(
+        list.len() as u64,
+        CLIENTS * REQUESTS,
+        "each request counts once"
+    );
     for (number, place) in places {
-        let index = usize::try_from(place).expect("it is small") - 1;
+        let index = usize::try_from(place).expect("the number is small") - 1;
         assert_eq!(
             list[index], number,
             "the client got the output of its command"
@@ -236,7 +243,7 @@ async fn send(nodes: [Node<Once<List>>; 3], numbers: Range<u64>) -> Vec<(u64, u6
 
 /// Retries a request on each node in turn until one answers.
 async fn request(nodes: &[Node<Once<List>>; 3], number: u64) -> u64 {
-    let first = usize::try_from(number % 3).expect("it is small");
+    let first = usize::try_from(number % 3).expect("the number is small");
     let mut nodes = nodes.iter().cycle().skip(first);
     // The first attempts time out quickly, so that some of them are applied without an answer.
     let mut limit = Duration::from_micros(500);
@@ -244,7 +251,7 @@ async fn request(nodes: &[Node<Once<List>>; 3], number: u64) -> u64 {
         let node = nodes.next().expect("the cycle has no end");
         let keyed = Keyed::new(number, Some(key(&number)));
         match timeout(limit, node.propose(keyed)).await {
-            Ok(Ok(place)) => return place.expect("the same command"),
+            Ok(Ok(place)) => return place.expect("the key matches the command"),
             Err(_) | Ok(Err(Error::NotDone(_) | Error::Unknown(_))) => limit *= 2,
         }
     }

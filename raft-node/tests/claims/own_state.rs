@@ -121,9 +121,9 @@ async fn add<M: Machine<Command = u64, Output = u64>>(
 
 /// The names of the files in `directory` that end with `end`.
 fn files(directory: &Path, end: &str) -> Vec<String> {
-    let files = fs::read_dir(directory).expect("it exists");
-    let names = files.map(|file| file.expect("it is listed").file_name());
-    let names = names.map(|name| name.into_string().expect("it is text"));
+    let files = fs::read_dir(directory).expect("the directory exists");
+    let names = files.map(|file| file.expect("the directory can be read").file_name());
+    let names = names.map(|name| name.into_string().expect("the name is UTF-8"));
     names.filter(|name| name.ends_with(end)).collect()
 }
 
@@ -133,15 +133,15 @@ async fn a_restart_continues_from_the_saved_state_without_any_snapshot() {
     let one = node(&site, "one")
         .start()
         .await
-        .expect("it creates a cluster");
+        .expect("the node creates a cluster");
     add(&one, 1..=300).await;
     until(&one, |status| status.first > 200).await;
     one.stop().await;
     let directory = site.directory("one");
     assert_eq!(files(&directory, ".snapshot"), [""; 0]);
 
-    let one = node(&site, "one").start().await.expect("it restarts");
-    let applied = one.status().await.expect("it runs").applied;
+    let one = node(&site, "one").start().await.expect("the node restarts");
+    let applied = one.status().await.expect("the node is running").applied;
     assert!(applied >= 300, "a clean stop saves everything: {applied}");
     add(&one, 301..=310).await;
     let numbers = one.read(OwnList::numbers).await;
@@ -149,9 +149,9 @@ async fn a_restart_continues_from_the_saved_state_without_any_snapshot() {
     one.stop().await;
 
     // Without the saved state, the log alone is not enough.
-    fs::remove_file(directory.join(FILE)).expect("it is there");
+    fs::remove_file(directory.join(FILE)).expect("the state file exists");
     let refused = node(&site, "one").start().await.err();
-    let refused = refused.expect("entries are missing").to_string();
+    let refused = refused.expect("the start is refused").to_string();
     assert!(refused.contains("the log begins after entry"), "{refused}");
 }
 
@@ -161,11 +161,11 @@ async fn a_new_member_gets_a_snapshot_which_is_then_removed() {
     let one = node(&site, "one")
         .start()
         .await
-        .expect("it creates a cluster");
+        .expect("the node creates a cluster");
     add(&one, 1..=200).await;
     until(&one, |status| status.first > 100).await;
     let two = node(&site, "two").join(one.address()).start().await;
-    let two = two.expect("it joins");
+    let two = two.expect("the node joins");
     let numbers = within(Duration::from_secs(20), || two.read(OwnList::numbers)).await;
     assert_eq!(numbers, (1..=200).collect::<Vec<_>>());
     add(&two, 201..=210).await;
@@ -178,7 +178,7 @@ async fn a_new_member_gets_a_snapshot_which_is_then_removed() {
         }
     }
     two.stop().await;
-    let two = node(&site, "two").start().await.expect("it restarts");
+    let two = node(&site, "two").start().await.expect("the node restarts");
     let numbers = within(Duration::from_secs(20), || two.read(OwnList::numbers)).await;
     assert_eq!(numbers, (1..=210).collect::<Vec<_>>());
 }
@@ -187,14 +187,14 @@ async fn a_new_member_gets_a_snapshot_which_is_then_removed() {
 async fn a_machine_with_its_own_state_takes_over_the_snapshot_of_an_earlier_version() {
     let site = Site::new();
     let plain = || site.node("one").snapshots(20, u64::MAX, 5);
-    let one = plain().start().await.expect("it creates a cluster");
+    let one = plain().start().await.expect("the node creates a cluster");
     add(&one, 1..=100).await;
     one.stop().await;
     let directory = site.directory("one");
     // The node may have stopped before removing the previous snapshot.
     assert!(!files(&directory, ".snapshot").is_empty());
 
-    let one = node(&site, "one").start().await.expect("it restarts");
+    let one = node(&site, "one").start().await.expect("the node restarts");
     assert_eq!(files(&directory, ".snapshot"), [""; 0]);
     add(&one, 101..=200).await;
     let numbers = one.read(OwnList::numbers).await;
@@ -209,13 +209,13 @@ async fn keys_are_saved_with_the_state() {
         node.start()
     };
     let keyed = |number: u64| Keyed::new(number, Key::new(number.to_string()).ok());
-    let one = start().await.expect("it creates a cluster");
+    let one = start().await.expect("the node creates a cluster");
     for number in 1..=50 {
         assert_eq!(one.propose(keyed(number)).await, Ok(Ok(number)));
     }
     one.stop().await;
     assert_eq!(files(&site.directory("one"), FILE), [FILE]);
-    let one = start().await.expect("it restarts");
+    let one = start().await.expect("the node restarts");
     assert_eq!(one.propose(keyed(7)).await, Ok(Ok(7)), "not applied again");
     assert_eq!(one.propose(keyed(51)).await, Ok(Ok(51)));
 }
@@ -226,7 +226,7 @@ async fn a_state_that_cannot_be_saved_stops_the_node_and_nothing_is_lost() {
     let one = node(&site, "one")
         .start()
         .await
-        .expect("it creates a cluster");
+        .expect("the node creates a cluster");
     add(&one, 1..=5).await;
     // Make saving fail by putting a directory at the temporary file's path.
     let obstacle = site.directory("one").join("list.tmp");
@@ -239,9 +239,9 @@ async fn a_state_that_cannot_be_saved_stops_the_node_and_nothing_is_lost() {
     assert!(why.contains("cannot save its state"), "{why}");
     one.stop().await;
 
-    fs::remove_dir(obstacle).expect("it is empty");
-    let one = node(&site, "one").start().await.expect("it restarts");
-    let numbers = one.read(OwnList::numbers).await.expect("it leads");
+    fs::remove_dir(obstacle).expect("the directory is empty");
+    let one = node(&site, "one").start().await.expect("the node restarts");
+    let numbers = one.read(OwnList::numbers).await.expect("the node answers");
     // The last command may have been applied without an answer.
     assert!(numbers.len() as u64 - added <= 1, "{numbers:?}");
     assert!((1..).zip(&numbers).all(|(place, number)| place == *number));
@@ -254,14 +254,14 @@ async fn the_saved_state_of_another_node_is_refused() {
         let node = node(&site, name)
             .start()
             .await
-            .expect("it creates a cluster");
+            .expect("the node creates a cluster");
         add(&node, 1..=30).await;
         node.stop().await;
     }
     let file = |name: &str| site.directory(name).join(FILE);
-    fs::copy(file("other"), file("one")).expect("both exist");
+    fs::copy(file("other"), file("one")).expect("the file can be copied");
     let refused = node(&site, "one").start().await.err();
-    let refused = refused.expect("it is another cluster's").to_string();
+    let refused = refused.expect("the start is refused").to_string();
     assert!(
         refused.contains("but this is node 1 of cluster"),
         "{refused}"

@@ -46,7 +46,7 @@ pub(crate) fn steps(trace: &Trace, keep_alive: KeepAlive) -> Vec<Step> {
             steps.push(Step::Quiet(next..next + run));
             next += run;
         } else {
-            // Advancing by only one event is safe: if a run is too short to fold, so is the rest.
+            // Advancing by one event is safe: the rest of a short run is also too short to fold.
             steps.push(Step::Event(next));
             next += 1;
         }

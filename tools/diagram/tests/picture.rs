@@ -168,7 +168,7 @@ fn no_two_kinds_of_lanes_have_the_same_line() {
     let line = |kind: &str| {
         let selector = format!(".sequence .lane{kind} {{");
         let (_, rest) = STYLE.split_once(&selector).expect("a rule");
-        let rule = rest.split('}').next().expect("its end");
+        let rule = rest.split('}').next().expect("the rule ends");
         let value = |name: &str| {
             let named = rule.split(';').find_map(|it| it.trim().strip_prefix(name));
             named.map(str::to_owned)

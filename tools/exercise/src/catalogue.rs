@@ -88,7 +88,7 @@ pub(crate) struct About {
     pub(crate) title: String,
     pub(crate) level: Level,
     pub(crate) kind: Kind,
-    /// The time that the task takes.
+    /// How many minutes the task takes.
     pub(crate) minutes: u32,
     /// The anchor of the section to read first, on the chapter's page.
     pub(crate) section: String,

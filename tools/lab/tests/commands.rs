@@ -17,7 +17,7 @@ fn main() {
     let args: Vec<String> = std::env::args().collect();
     let after = |name: &str| args.iter().position(|it| it == name).map(|at| args[at + 1].clone());
     let seeds = after("--seeds").expect("seeds");
-    let (_, end) = seeds.split_once("..").expect("two");
+    let (_, end) = seeds.split_once("..").expect("the seeds are a range");
     if raft_node::SYNCS || end.parse::<u32>().expect("a number") <= 7 {
         return;
     }
@@ -203,7 +203,7 @@ fn ctrl_c_ends_everything_that_was_started() {
         let mut command = tiny.command("try my.diff");
         with_cargo(&tiny, cargo, &mut command);
         command.stdout(Stdio::null()).stderr(Stdio::null());
-        let mut lab = command.spawn().expect("it runs");
+        let mut lab = command.spawn().expect("`cargo lab` starts");
         let running = wait_for(|| {
             let number = fs::read_to_string(tiny.path("running")).ok()?;
             number.trim().parse::<u32>().ok()
@@ -212,8 +212,8 @@ fn ctrl_c_ends_everything_that_was_started() {
         let interrupted = Command::new("kill")
             .args(["-INT", &lab.id().to_string()])
             .status();
-        assert!(interrupted.expect("it runs").success());
-        assert_eq!(lab.wait().expect("it ends").code(), Some(130), "{work}");
+        assert!(interrupted.expect("`kill` runs").success());
+        assert_eq!(lab.wait().expect("lab exits").code(), Some(130), "{work}");
         wait_for(|| (!is_running(running)).then_some(()));
     }
 }
@@ -240,7 +240,7 @@ fn is_running(pid: u32) -> bool {
     let ps = Command::new("ps")
         .args(["-o", "stat=", "-p", &pid.to_string()])
         .output();
-    let state = String::from_utf8(ps.expect("it runs").stdout).expect("text");
+    let state = String::from_utf8(ps.expect("`ps` runs").stdout).expect("text");
     !state.trim().is_empty() && !state.trim().starts_with('Z')
 }
 

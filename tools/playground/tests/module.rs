@@ -33,25 +33,25 @@ fn a_hundred_sessions_give_the_same_bytes_in_the_module() {
         .stdout(Stdio::piped())
         .spawn()
         .expect("node runs");
-    let mut input = node.stdin.take().expect("an input");
+    let mut input = node.stdin.take().expect("stdin is piped");
     // The script reads everything before it writes.
     let sent = input.write_all(requests.join("\n\n").as_bytes());
     sent.expect("node reads the requests");
     drop(input);
     let output = node.wait_with_output().expect("node ends");
     assert!(output.status.success());
-    let output = String::from_utf8(output.stdout).expect("text");
+    let output = String::from_utf8(output.stdout).expect("the output is UTF-8");
     let mut lines = output.lines();
     for (place, answer) in answers.iter().enumerate() {
         assert_eq!(lines.next(), Some(answer.as_str()), "answer {place}");
     }
-    let times = lines.next().expect("the times");
+    let times = lines.next().expect("the times follow the answers");
     eprintln!("milliseconds per answer, median and maximum: {times}");
     let median: f64 = times
         .split(' ')
         .next()
         .unwrap_or("")
         .parse()
-        .expect("a number");
+        .expect("the median is a number");
     assert!(median < FRAME, "an answer takes {median} ms");
 }

@@ -15,7 +15,7 @@ fn last_state(player: &Player) -> Value {
     let states = player.answers.iter().rev();
     let mut states = states.filter_map(|answer| serde_json::from_str::<Value>(answer).ok());
     let found = states.find(|answer| answer.get("error").is_none());
-    found.expect("a state")
+    found.expect("some answer is a state")
 }
 
 #[test]
@@ -37,7 +37,7 @@ fn a_node_starts_an_election_when_its_timer_says_so() {
         let mut player = Player::default();
         player.play(seed, 60);
         for answer in &player.answers {
-            let state: Value = serde_json::from_str(answer).expect("JSON");
+            let state: Value = serde_json::from_str(answer).expect("an answer is JSON");
             for node in state["nodes"].as_array().into_iter().flatten() {
                 let timer = [&node["timer"][0], &node["timer"][1]].map(Value::as_u64);
                 let waits = timer != [Some(0), Some(0)];
@@ -121,7 +121,7 @@ fn malformed_requests_are_answered_with_a_sentence() {
             let place = usize::try_from(random.below(bytes.len() as u64)).expect("a position");
             bytes[place] = b"\"{}[]:,019-eax\xff\x00"[usize::try_from(random.below(16)).unwrap()];
             let answer = playground::answer(&mut player.session, &bytes);
-            let answer: Value = serde_json::from_str(&answer).expect("JSON");
+            let answer: Value = serde_json::from_str(&answer).expect("an answer is JSON");
             assert!(answer["error"].is_string() || answer["nodes"].is_array());
         }
     }

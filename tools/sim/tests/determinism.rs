@@ -44,7 +44,7 @@ fn a_seed_gives_the_plan_that_it_gave_on_another_machine() {
     assert_eq!(hash(&plans), 13_361_747_561_014_527_533);
 }
 
-/// The shrinker starts from such a plan, with the recorded faults in place of random ones.
+/// The shrinker starts from a plan in which the recorded faults replace the random ones.
 #[test]
 fn a_plan_with_the_recorded_faults_instead_of_the_weather_leads_to_the_same_run() {
     for seed in 1..=60 {

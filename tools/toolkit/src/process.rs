@@ -186,7 +186,7 @@ fn receive_output(from: &Receiver<Vec<u8>>) -> String {
     String::from_utf8_lossy(&bytes).into_owned()
 }
 
-/// A running program, which is stopped when this is dropped.
+/// A running program, which is stopped when this value is dropped.
 struct Running {
     child: Child,
     has_ended: bool,

@@ -14,8 +14,8 @@ fn number(bytes: &[u8]) -> String {
 /// Returns the text of a trace with a header and the events from `write_events`.
 fn trace_text(write_events: impl FnOnce(&mut Writer<Vec<u8>>) -> std::io::Result<()>) -> String {
     let heading = [("title", "Some nodes"), ("unit", "steps")];
-    let mut trace = Writer::begin(Vec::new(), number, &heading).expect("room for the heading");
-    write_events(&mut trace).expect("room for a line");
+    let mut trace = Writer::begin(Vec::new(), number, &heading).expect("the heading is written");
+    write_events(&mut trace).expect("the events are written");
     String::from_utf8(trace.into_inner()).expect("a trace is text")
 }
 
@@ -85,7 +85,7 @@ fn a_trace_begins_with_its_header() {
         text,
         "# trace 1\n# title: Some nodes\n# unit: steps\n       0 *: nothing happens\n"
     );
-    let trace = Trace::parse(&text).expect("a trace");
+    let trace = Trace::parse(&text).expect("the trace is valid");
     assert_eq!(
         (trace.title().as_str(), trace.unit()),
         ("Some nodes", "steps")

@@ -59,7 +59,7 @@ fn the_first_ready_holds_the_initial_configuration() {
     assert_eq!(turns.len(), 1);
     let first = &turns[0];
     assert_eq!(first.hard_state, Some(hard_state(1, None, 1)));
-    assert_eq!(first.soft_state, None, "it starts and remains a follower");
+    assert_eq!(first.soft_state, None, "the node is still a follower");
     assert_eq!(
         first.entries, first.committed,
         "the bootstrap entry is already committed"
@@ -219,13 +219,17 @@ fn a_snapshot_installed_after_newer_entries_removes_them() {
     let next = [entry(2, 11)];
 
     let storage = ten_old_entries();
-    storage.apply_snapshot(snapshot.clone()).expect("is newer");
+    storage
+        .apply_snapshot(snapshot.clone())
+        .expect("the snapshot is newer");
     storage.append(&next).expect("the entry after the snapshot");
     assert_eq!(storage.last_index(), Ok(11));
 
     let storage = ten_old_entries();
     storage.append(&next).expect("the entry after the old ones");
-    storage.apply_snapshot(snapshot).expect("is newer");
+    storage
+        .apply_snapshot(snapshot)
+        .expect("the snapshot is newer");
     assert_eq!(storage.last_index(), Ok(10), "entry 11 is lost");
 }
 // ANCHOR_END: order

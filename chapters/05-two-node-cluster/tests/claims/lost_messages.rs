@@ -43,7 +43,7 @@ fn both_reach_the_same_state(mut cluster: ByHand<Node>) {
 fn any_one_message_may_be_lost() {
     let (cluster, sent) = join_and_propose(|_| 1);
     both_reach_the_same_state(cluster);
-    assert_eq!(sent, 16, "the loop below loses each of them once");
+    assert_eq!(sent, 16, "the loop below loses each message once");
     for lost in 0..sent {
         let (cluster, _) = join_and_propose(|number| usize::from(number != lost));
         both_reach_the_same_state(cluster);

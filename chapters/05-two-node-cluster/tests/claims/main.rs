@@ -81,7 +81,10 @@ fn tick_until(
         tick(cluster, ids);
     }
     let states: Vec<String> = ids.iter().map(|id| cluster.node(*id).to_string()).collect();
-    panic!("not after {MANY_TICKS} ticks:\n{}", states.join("\n"));
+    panic!(
+        "still waiting after {MANY_TICKS} ticks:\n{}",
+        states.join("\n")
+    );
 }
 
 fn leads(cluster: &mut ByHand<Node>, id: NodeId) -> bool {

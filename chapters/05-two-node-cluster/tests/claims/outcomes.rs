@@ -19,7 +19,7 @@ fn the_outcome_says_where_the_command_is() {
     let stored = stored(&mut cluster, 1);
     for (ticket, byte) in tickets.iter().zip(40..50) {
         let entry = stored.iter().find(|entry| entry.index == applied(ticket));
-        let payload = &entry.expect("it is stored").payload;
+        let payload = &entry.expect("the entry is stored").payload;
         assert_eq!(*payload, Payload::Command(vec![byte].into()));
     }
 }
@@ -37,7 +37,7 @@ fn a_follower_drops_a_proposal_and_names_the_leader() {
     assert_eq!(
         commands(&mut cluster, 1),
         [10, 20, 30],
-        "it was never appended"
+        "the dropped proposal was never appended"
     );
 
     let ticket = propose(&mut cluster, 1, command(40));

@@ -233,7 +233,7 @@ fn every_proposer_gets_an_answer_when_the_nodes_stop() {
         }
         for ticket in tickets {
             let outcome = ticket.outcome();
-            assert!(outcome.is_some(), "round {round}: the nodes are gone");
+            assert!(outcome.is_some(), "round {round}: a ticket has no outcome");
             assert_ne!(outcome, Some(Outcome::Refused));
         }
         assert!(is_nobody_there(&mut network, 1) && is_nobody_there(&mut network, 2));
@@ -275,7 +275,7 @@ fn a_waiting_message_is_handled_before_a_waiting_tick() {
         let member = &member;
         let asking = scope.spawn(move || {
             member.ask(move |_| {
-                begun.send(()).expect("the test waits for it");
+                begun.send(()).expect("the test is waiting");
                 let _ = released.recv();
             })
         });
@@ -291,7 +291,7 @@ fn a_waiting_message_is_handled_before_a_waiting_tick() {
         network.send(message).expect("node 2 has an inbox");
         while inputs.try_recv().is_ok() {}
         drop(release);
-        asking.join().expect("no panic").expect("it is answered");
+        asking.join().expect("no panic").expect("node 2 answers");
     });
     assert_eq!(inputs.recv(), Ok("message"));
 }
@@ -378,7 +378,7 @@ fn a_failed_node_reports_its_error_and_does_not_stop_the_others() {
     let outcome = failing.propose(command(40)).wait(PATIENCE);
     assert_eq!(outcome, Some(Outcome::Unknown));
     assert!(is_nobody_there(&mut network, 2));
-    let why = failing.stop().err().expect("it has failed").to_string();
+    let why = failing.stop().err().expect("node 2 has failed").to_string();
     assert_eq!(why, "its disk is full");
 
     // The clock no longer waits for node 2, and node 1 continues.

@@ -95,7 +95,7 @@ struct Connected {
 impl Connected {
     fn new() -> Self {
         let (mut cluster, network) = (two_nodes(), Network::default());
-        let nodes = [1, 2].map(|id| (cluster.remove(id).expect("it is there"), network.open(id)));
+        let nodes = [1, 2].map(|id| (cluster.remove(id).expect("a known node"), network.open(id)));
         Connected { network, nodes }
     }
 
@@ -134,7 +134,10 @@ fn a_full_inbox_loses_messages_but_no_commands() {
         body: MessageBody::TimeoutNow,
     };
     for _ in 0..INBOX {
-        cluster.network.send(junk.clone()).expect("there is room");
+        cluster
+            .network
+            .send(junk.clone())
+            .expect("the inbox has room");
     }
     let full = Err(Undelivered::InboxFull(2));
     assert_eq!(cluster.network.send(junk), full);

@@ -9,7 +9,7 @@ crate::the_program_follows_the_common_rules!(env!("CARGO_BIN_EXE_ch06-two-node-s
 fn every_seed_tells_the_same_story() {
     let printed = |seed| {
         let mut out = Vec::new();
-        ch06_two_node_snapshot::story::tell(seed, &mut out).expect("a story");
+        ch06_two_node_snapshot::story::tell(seed, &mut out).expect("the story runs");
         String::from_utf8(out).expect("a story is text")
     };
     let first = printed(0);

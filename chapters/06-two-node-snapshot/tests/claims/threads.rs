@@ -78,7 +78,7 @@ fn compaction_at_any_moment_disturbs_neither_proposals_nor_a_joining_node() -> R
             propose_and_join(&one, &two, &commands)
         };
         for thread in compacting {
-            thread.join().expect("no panic")?;
+            thread.join().expect("the thread does not panic")?;
         }
         proposed
     });

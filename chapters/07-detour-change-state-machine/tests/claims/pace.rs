@@ -15,7 +15,7 @@ use crate::watched::{Record, Watched, add_voter, leading, settle};
 fn propose(nodes: &mut ByHand<Watched>, number: u64) -> Ticket {
     nodes
         .propose(1, Proposal::Command(number))
-        .expect("an answer")
+        .expect("the node runs")
 }
 
 fn compacted(nodes: &mut ByHand<Watched>) -> (Index, Index) {
@@ -49,7 +49,7 @@ fn committed_entries_stay_in_the_log_until_they_are_applied() {
     let mut propose_and_turn = |number| {
         let (promise, _) = Ticket::new();
         node.propose(Proposal::Command(number), promise)
-            .expect("it leads");
+            .expect("the node leads");
         node.turn(&mut Nowhere).expect("a turn");
         let status = node.status();
         (status.applied, status.hard_state.commit, node.compacted())
@@ -72,7 +72,7 @@ fn a_snapshot_from_the_leader_counts_as_the_nodes_last_snapshot() {
     drop(
         nodes
             .propose(1, Proposal::Change(add_voter(2)))
-            .expect("an answer"),
+            .expect("the node runs"),
     );
     settle(&mut nodes);
     let (sent, after) = (nodes.node(2).compacted(), nodes.node(2).status().applied);
@@ -93,7 +93,7 @@ fn snapshots_after_twenty_missed(pace: u64) -> usize {
     let mut nodes = leading(&[pace; 3], &Record::default());
     for number in 0..20 {
         drop(propose(&mut nodes, number));
-        while let Some(message) = nodes.next_message().expect("turns") {
+        while let Some(message) = nodes.next_message().expect("the turns succeed") {
             if message.to != 3 {
                 nodes.deliver(message).expect("a step");
             }
@@ -222,18 +222,18 @@ proptest! {
                 Step::Propose(id) => {
                     // Each proposal gets a unique number.
                     let number = (asked.len() as u64 + 1).wrapping_mul(0x9E37_79B9_7F4A_7C15);
-                    let ticket = nodes.propose(id, Proposal::Command(number)).expect("an answer");
+                    let ticket = nodes.propose(id, Proposal::Command(number)).expect("a ticket");
                     asked.push((number, ticket));
                 }
                 Step::Tick(id) => nodes.tick(id).expect("a tick"),
                 Step::Deliver => {
-                    if let Some(message) = nodes.next_message().expect("turns") {
+                    if let Some(message) = nodes.next_message().expect("the turns succeed") {
                         nodes.deliver(message).expect("a step");
                     }
                 }
-                Step::Lose => drop(nodes.next_message().expect("turns")),
+                Step::Lose => drop(nodes.next_message().expect("the turns succeed")),
                 Step::Restart(id) => {
-                    nodes.turn().expect("turns");
+                    nodes.turn().expect("the turns succeed");
                     let node = nodes.remove(id).expect("the node");
                     let pace = paces[usize::try_from(id - 1).expect("a small id")];
                     nodes.add(Watched::start(id, node.into_storage(), pace, &record));
@@ -253,7 +253,7 @@ proptest! {
             match ticket.outcome() {
                 Some(Outcome::Applied { index }) => {
                     prop_assert_eq!(record.at(index), Some(number), "{}", state);
-                    prop_assert!(places.insert(index), "entry {} answers two\n{}", index, state);
+                    prop_assert!(places.insert(index), "duplicate index {}\n{}", index, state);
                 }
                 Some(Outcome::Dropped { .. } | Outcome::Replaced) => {
                     prop_assert!(!record.contains(number), "{} was applied\n{}", number, state);

@@ -32,7 +32,7 @@ impl Answering {
         };
         let member = Member::start(node, network, clock);
         member
-            .wait_until("it leads", |node| {
+            .wait_until("the node leads", |node| {
                 node.status().soft_state.role == Role::Leader
             })
             .expect("a leader");
@@ -89,9 +89,9 @@ fn after(answers: impl IntoIterator<Item = Option<Outcome>>) -> (u64, u64, Answe
     let members = [&member];
     let mut pipeline = Pipeline::new(&members, |number| counted += number);
     for number in 1..=10 {
-        pipeline.propose(1, number).expect("room for it");
+        pipeline.propose(1, number).expect("the proposal succeeds");
     }
-    let answers = pipeline.finish().expect("an answer to each");
+    let answers = pipeline.finish().expect("every proposal is answered");
     let node = member.stop().expect("a node without errors");
     (counted, node.node.total(), answers)
 }
@@ -159,9 +159,9 @@ fn commands_proposed_before_the_election_are_applied_once() {
     // There may be no leader yet. The pipeline learns that from the answers.
     let mut pipeline = Pipeline::new(&members, |number| counted += number);
     for number in 1..=1000 {
-        pipeline.propose(1, number).expect("room for it");
+        pipeline.propose(1, number).expect("the proposal succeeds");
     }
-    let answers = pipeline.finish().expect("an answer to each");
+    let answers = pipeline.finish().expect("every proposal is answered");
     assert_eq!((counted, answers.accepted), (500_500, 1000));
     assert_eq!(member.stop().expect("the node").total(), 500_500);
 }
@@ -174,11 +174,11 @@ fn at_most_one_window_of_proposals_is_unanswered() {
     let read = Cell::new(0);
     let mut pipeline = Pipeline::new(&members, |_| read.set(read.get() + 1));
     for proposed in 1..=5 * WINDOW {
-        pipeline.propose(1, 1).expect("room for it");
+        pipeline.propose(1, 1).expect("the proposal succeeds");
         let unread = proposed - read.get();
         assert!(unread <= WINDOW, "{unread} proposals are unanswered");
     }
-    pipeline.finish().expect("an answer to each");
+    pipeline.finish().expect("every proposal is answered");
     assert_eq!(read.get(), 5 * WINDOW);
 }
 

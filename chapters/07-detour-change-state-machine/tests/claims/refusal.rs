@@ -51,7 +51,7 @@ fn two_nodes() -> ByHand<Paced<Bytes>> {
     let mut nodes = ByHand::default();
     for id in [1, 2] {
         let node = Node::found(id, &[1, 2], 1).expect("a new node");
-        nodes.add(Paced::new(node, 1).expect("a possible pace"));
+        nodes.add(Paced::new(node, 1).expect("the pace is valid"));
     }
     while nodes.node(1).status().soft_state.role != Role::Leader {
         nodes.tick(1).expect("a tick");
@@ -63,8 +63,8 @@ fn two_nodes() -> ByHand<Paced<Bytes>> {
 /// Proposes a command of `length` bytes to node 1. Delivers no messages.
 fn propose(nodes: &mut ByHand<Paced<Bytes>>, length: usize) -> Ticket {
     let command = Proposal::Command(vec![0; length]);
-    let ticket = nodes.propose(1, command).expect("an answer");
-    nodes.turn().expect("turns");
+    let ticket = nodes.propose(1, command).expect("the node runs");
+    nodes.turn().expect("the turns succeed");
     ticket
 }
 

@@ -68,11 +68,11 @@ fn all() -> Vec<u8> {
 }
 
 fn founder<M: StateMachine>(pace: u64) -> Paced<M> {
-    Paced::new(Node::found(1, &[1], 1).expect("a new node"), pace).expect("a possible pace")
+    Paced::new(Node::found(1, &[1], 1).expect("a new node"), pace).expect("the pace is valid")
 }
 
 fn newcomer<M: StateMachine>(pace: u64) -> Paced<M> {
-    Paced::new(Node::join(2, 1).expect("a new node"), pace).expect("a possible pace")
+    Paced::new(Node::join(2, 1).expect("a new node"), pace).expect("the pace is valid")
 }
 
 /// A single node as the leader, after it has applied all commands.
@@ -85,7 +85,7 @@ fn leader<M: Subject>(pace: u64) -> ByHand<Paced<M>> {
     }
     for command in COMMANDS {
         let proposal = Proposal::Command(command.into());
-        let ticket = nodes.propose(1, proposal).expect("an answer");
+        let ticket = nodes.propose(1, proposal).expect("the node runs");
         settle(&mut nodes);
         assert!(matches!(ticket.outcome(), Some(Outcome::Applied { .. })));
     }
@@ -96,7 +96,7 @@ fn a_new_node_reaches_the_same_state_through_a_snapshot<M: Subject>() {
     let mut nodes = leader::<M>(7);
     nodes.add(newcomer(u64::MAX));
     let proposal = Proposal::Change(add_voter(2));
-    drop(nodes.propose(1, proposal).expect("an answer"));
+    drop(nodes.propose(1, proposal).expect("the node runs"));
     settle(&mut nodes);
     for id in [1, 2] {
         let node = nodes.node(id).node();
@@ -111,8 +111,8 @@ fn a_restarted_node_reaches_the_same_state<M: Subject>() {
         let mut nodes = leader::<M>(pace);
         let stopped = nodes.remove(1).expect("node 1");
         let applied = stopped.status().applied;
-        let again = Node::<M>::start(1, 2, stopped.into_storage()).expect("its storage");
-        nodes.add(Paced::new(again, pace).expect("a possible pace"));
+        let again = Node::<M>::start(1, 2, stopped.into_storage()).expect("the node restarts");
+        nodes.add(Paced::new(again, pace).expect("the pace is valid"));
         settle(&mut nodes);
         let node = nodes.node(1);
         assert_eq!(node.status().applied, applied, "{node}");
@@ -125,7 +125,7 @@ fn nodes_in_threads_reach_the_same_state<M: Subject>() {
     let one = Member::start(founder::<M>(7), &network, &clock);
     let two = Member::start(newcomer::<M>(3), &network, &clock);
     one.insist(&Proposal::Change(add_voter(2)))
-        .expect("it joins");
+        .expect("node 2 joins");
     let tickets: Vec<_> = COMMANDS
         .map(|command| one.propose(Proposal::Command(command.into())))
         .collect();
@@ -134,7 +134,7 @@ fn nodes_in_threads_reach_the_same_state<M: Subject>() {
         .map(
             |ticket| match ticket.wait(ch05_two_node_cluster::PATIENCE) {
                 Some(Outcome::Applied { index }) => index,
-                other => panic!("not applied by a stable leader: {other:?}"),
+                other => panic!("a stable leader applies every command: {other:?}"),
             },
         )
         .max()
@@ -142,7 +142,7 @@ fn nodes_in_threads_reach_the_same_state<M: Subject>() {
     for member in [one, two] {
         member
             .wait_until("all is applied", move |node| node.status().applied >= last)
-            .expect("it catches up");
+            .expect("the member catches up");
         let node = member.stop().expect("a node without errors");
         assert_eq!(node.node().machine(), &M::expected(&all()), "{node}");
     }

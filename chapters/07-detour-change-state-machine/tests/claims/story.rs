@@ -12,7 +12,10 @@ fn number(text: &str, label: &str) -> u64 {
         .lines()
         .find_map(|line| line.trim_start().strip_prefix(label))
         .unwrap_or_else(|| panic!("no line begins with '{label}':\n{text}"));
-    let word = line.split_whitespace().next().expect("a number after it");
+    let word = line
+        .split_whitespace()
+        .next()
+        .expect("the line has a number");
     word.parse().expect("a number")
 }
 

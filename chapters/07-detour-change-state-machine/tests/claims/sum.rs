@@ -17,7 +17,7 @@ fn sum_of(numbers: &[u64]) -> Sum {
 /// The expected sum, computed with 128 bits and truncated to 64 bits at the end.
 fn counted(numbers: &[u64]) -> u64 {
     let wide: u128 = numbers.iter().map(|number| u128::from(*number)).sum();
-    u64::try_from(wide % (1 << 64)).expect("64 bits")
+    u64::try_from(wide % (1 << 64)).expect("the remainder fits")
 }
 
 fn numbers() -> impl Strategy<Value = Vec<u64>> {
@@ -39,7 +39,7 @@ proptest! {
     #[test]
     fn a_restored_state_machine_behaves_like_the_original(before in numbers(), after in numbers()) {
         let mut original = sum_of(&before);
-        let mut restored = Sum::restore(&original.snapshot()).expect("its own snapshot");
+        let mut restored = Sum::restore(&original.snapshot()).expect("the snapshot is valid");
         prop_assert_eq!(restored, original, "{}", replay());
         for number in &after {
             original.apply(&Sum::encode(number)).expect("a number");
@@ -60,10 +60,10 @@ proptest! {
     ) {
         let mut sum = sum_of(&[7]);
         let says = format!("expected 8 bytes for a number, but got {}", bytes.len());
-        let refused = sum.apply(&bytes).expect_err("no number");
+        let refused = sum.apply(&bytes).expect_err("the bytes are not a number");
         prop_assert_eq!(refused.to_string(), says.clone(), "{}", replay());
         prop_assert_eq!(sum, sum_of(&[7]), "{}", replay());
-        let refused = Sum::restore(&bytes).expect_err("no snapshot");
+        let refused = Sum::restore(&bytes).expect_err("the bytes are not a snapshot");
         prop_assert_eq!(refused.to_string(), says, "{}", replay());
     }
 }

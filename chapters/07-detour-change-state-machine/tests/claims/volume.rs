@@ -124,7 +124,7 @@ impl Cluster {
             cluster.run(Watched::join(id, *pace, &record));
             let joined = cluster.members[0]
                 .insist(&Proposal::Change(add_voter(id)))
-                .expect("it joins");
+                .expect("the node joins");
             cluster.wait_until_applied(joined);
         }
         cluster
@@ -206,7 +206,7 @@ fn a_node_that_joins_under_load_has_the_same_sum() {
             let newcomer = Member::start(newcomer, &network, clock);
             joined = one
                 .insist(&Proposal::Change(add_voter(3)))
-                .expect("it joins");
+                .expect("node 3 joins");
             newcomer
         });
         (result, joined)
@@ -236,7 +236,7 @@ fn a_node_that_restarts_under_load_has_the_same_sum() {
             one.wait_until("a hundred more are applied", move |node| {
                 node.status().applied > applied + 100
             })
-            .expect("the cluster makes progress without it");
+            .expect("the cluster makes progress without node 3");
             let node = Watched::start(3, before.into_storage(), 7, record);
             let again = Member::start(node, &network, clock);
             again

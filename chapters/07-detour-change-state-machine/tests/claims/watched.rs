@@ -85,7 +85,7 @@ impl Watched {
     fn of(node: Node<Sum>, pace: u64, record: &Record) -> Self {
         Watched {
             expected: node.machine().total(),
-            node: Paced::new(node, pace).expect("a possible pace"),
+            node: Paced::new(node, pace).expect("the pace is valid"),
             pace,
             record: record.clone(),
             received: Bytes::new(),

@@ -23,8 +23,8 @@ pub(super) struct Agreed {
 #[derive(Debug)]
 struct Fact {
     entry: Entry,
-    /// The current term of the first node that applied the entry, at the time it did so. The entry
-    /// was committed in this term or an earlier one.
+    /// The term that a node was in when it became the first to apply the entry. The entry was
+    /// committed in this term or an earlier one.
     in_term: Term,
     /// The sum of all numbers up to this entry.
     sum: Sum,

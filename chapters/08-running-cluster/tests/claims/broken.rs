@@ -17,7 +17,7 @@ use raft_kernel::{Entries, Message, Status};
 fn found_by<D: Defect>(seeds: u64, properties: &[Property]) -> Failure {
     let mut outcomes = (0..seeds).map(|seed| run::<Broken<D>>(Setting::usual(seed)));
     let first = outcomes.find_map(std::result::Result::err);
-    let failure = first.expect("a seed that finds it");
+    let failure = first.expect("some seed exposes the defect");
     let property = failure.violation.property;
     assert!(properties.contains(&property), "{failure}");
     failure

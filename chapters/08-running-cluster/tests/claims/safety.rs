@@ -58,17 +58,17 @@ impl Scene {
         scene.writes(1, &entry).expect("a leader appends");
         scene.votes(2, 2, 1).expect("a vote");
         scene.writes(2, &entry).expect("a follower appends");
-        scene.applies(1, &entry).expect("a majority has it");
+        scene.applies(1, &entry).expect("a majority has the entry");
         scene
     }
 
     fn actor(&mut self, id: NodeId) -> &mut Actor {
-        self.nodes.get_mut(&id).expect("one of three")
+        self.nodes.get_mut(&id).expect("the id is 1, 2 or 3")
     }
 
     fn starts(&mut self, id: NodeId) -> Verdict {
         let actor = self.actor(id);
-        let snapshot = actor.storage.snapshot().expect("memory");
+        let snapshot = actor.storage.snapshot().expect("memory does not fail");
         actor.role = Role::Follower;
         actor.applied = snapshot.index;
         let actor = actor.clone();
@@ -207,8 +207,8 @@ fn a_correct_run_has_no_violation() {
     scene.actor(2).total = 0;
     scene.starts(2).expect("a restart");
     let log = [empty(1, 1), empty(2, 1), empty(3, 1), number(4, 2, 10)];
-    scene.applies(2, &log).expect("the log from its beginning");
-    scene.leads(2, 3).expect("it has every committed entry");
+    scene.applies(2, &log).expect("node 2 replays its log");
+    scene.leads(2, 3).expect("node 2 has all committed entries");
     assert_eq!(scene.safety.agreed(), 4);
     assert_eq!(scene.safety.total(), 10);
 }
@@ -229,7 +229,7 @@ fn two_leaders_in_a_term_break_election_safety() {
 #[test]
 fn a_leader_that_restarts_and_leads_its_term_again_breaks_election_safety() {
     let mut scene = Scene::new();
-    scene.leads(1, 2).expect("the first time");
+    scene.leads(1, 2).expect("the first election is valid");
     scene.starts(1).expect("a restart");
     breaks(Property::ElectionSafety, "term 2", scene.leads(1, 2));
 }
@@ -257,7 +257,7 @@ fn another_entry_before_the_same_entry_breaks_log_matching() {
     let mut scene = Scene::new();
     scene
         .writes(1, &[number(4, 2, 10), number(5, 3, 20)])
-        .expect("the first");
+        .expect("the first write is valid");
     let written = scene.writes(2, &[number(4, 3, 10), number(5, 3, 20)]);
     breaks(Property::LogMatching, "entry 5 of term 3", written);
 }
@@ -278,7 +278,7 @@ fn a_leader_with_another_entry_in_its_place_breaks_leader_completeness() {
     let mut scene = Scene::with_leader();
     scene
         .writes(3, &[number(4, 1, 20)])
-        .expect("left by an older leader");
+        .expect("a node may hold an entry from an older leader");
     let elected = scene.leads(3, 3);
     breaks(Property::LeaderCompleteness, "without entry 4", elected);
 }
@@ -290,8 +290,8 @@ fn a_late_leader_of_an_earlier_term_may_lack_entries_committed_in_later_terms() 
     let entry = [number(4, 3, 10)];
     scene.writes(1, &entry).expect("appended");
     scene.writes(2, &entry).expect("appended");
-    scene.applies(1, &entry).expect("a majority has it");
-    scene.leads(3, 2).expect("votes for term 2 that came late");
+    scene.applies(1, &entry).expect("a majority has the entry");
+    scene.leads(3, 2).expect("late votes can elect node 3");
 }
 
 #[test]
@@ -366,7 +366,7 @@ fn a_promise_sent_before_it_is_stored_is_detected() {
     let sent = scene.sends(2, 1, 2, asks.clone());
     breaks(Property::PersistBeforeSend, "RequestVote", sent);
     scene.votes(2, 2, 1).expect("a vote");
-    scene.sends(2, 1, 2, yes.clone()).expect("it is stored now");
+    scene.sends(2, 1, 2, yes.clone()).expect("a stored vote");
     let sent = scene.sends(2, 3, 2, yes);
     breaks(Property::PersistBeforeSend, "RequestVoteResponse", sent);
     let sent = scene.sends(2, 3, 2, asks);
@@ -374,7 +374,7 @@ fn a_promise_sent_before_it_is_stored_is_detected() {
 
     scene
         .sends(2, 1, 2, accepted(3))
-        .expect("it has three entries");
+        .expect("node 2 has three entries");
     let sent = scene.sends(2, 1, 2, accepted(4));
     breaks(Property::PersistBeforeSend, "AppendEntriesResponse", sent);
 }

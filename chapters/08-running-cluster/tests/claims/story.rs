@@ -126,7 +126,7 @@ fn the_program_exits_quietly_when_its_output_is_closed() {
         .spawn()
         .expect("the chapter's program starts");
     drop(program.stdout.take());
-    let output = program.wait_with_output().expect("it ends");
+    let output = program.wait_with_output().expect("the program exits");
     assert_eq!(output.status.code(), Some(0), "{output:?}");
     assert!(output.stderr.is_empty(), "{output:?}");
 }

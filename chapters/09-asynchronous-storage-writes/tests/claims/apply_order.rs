@@ -77,7 +77,7 @@ fn a_configuration_change_applied_late_does_not_undo_a_snapshot() {
 
     // Only now does the state machine finish applying the change.
     for job in late {
-        let applied = apply(&mut cluster.hands(3).machine, job).expect("it is applied");
+        let applied = apply(&mut cluster.hands(3).machine, job).expect("the job is applied");
         cluster.node(3).applied(applied).expect("no error");
     }
     cluster.settle().expect("no error");
@@ -121,7 +121,7 @@ fn a_nodes_own_snapshot_has_the_configuration_as_of_its_index() {
         cluster.write(1).expect("a write");
         let jobs: Vec<_> = cluster.node(1).apply_jobs().collect();
         for job in jobs {
-            results.push(apply(&mut cluster.hands(1).machine, job).expect("it is applied"));
+            results.push(apply(&mut cluster.hands(1).machine, job).expect("the job is applied"));
         }
     }
     let made: Vec<bool> = results
@@ -134,7 +134,10 @@ fn a_nodes_own_snapshot_has_the_configuration_as_of_its_index() {
         "only the first number leads to a snapshot"
     );
     for result in results {
-        cluster.node(1).applied(result).expect("in order");
+        cluster
+            .node(1)
+            .applied(result)
+            .expect("the results are in order");
     }
     cluster.settle().expect("no error");
     let snapshot = cluster

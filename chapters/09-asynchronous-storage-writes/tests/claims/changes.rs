@@ -19,7 +19,7 @@ fn the_proposer_of_a_lost_change_learns_of_it_and_can_repeat_it() {
     let lost = cluster.propose(1, add_voter_4()).unwrap();
     cluster.settle().unwrap();
     let leader = cluster.elect(&[2, 3]).unwrap();
-    assert_eq!(lost.outcome(), None, "node 1 does not know it yet");
+    assert_eq!(lost.outcome(), None, "node 1 does not know the outcome yet");
 
     cluster.isolate(None);
     cluster.node(leader).tick().unwrap();

@@ -237,7 +237,7 @@ impl<M: StateMachine> TestLeader<M> {
             let message = self
                 .inbox
                 .recv_deadline(deadline)
-                .expect("a message of node 2");
+                .expect("node 2 sends a message");
             if wanted(&message.body) {
                 return message.body;
             }

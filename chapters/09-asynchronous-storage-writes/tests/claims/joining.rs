@@ -70,7 +70,7 @@ fn run(seed: u64) -> Result<()> {
     while last.is_none() {
         last = cluster.insist(&Proposal::Command(0))?;
     }
-    cluster.wait_for_all(last.expect("it was acknowledged"))?;
+    cluster.wait_for_all(last.expect("the command was acknowledged"))?;
     let mut sums = BTreeSet::new();
     for id in VOTERS {
         sums.insert(cluster.look(id, |sum: &Sum| sum.total())?);
@@ -81,7 +81,7 @@ fn run(seed: u64) -> Result<()> {
     assert_eq!(sums.len(), 1, "the sums {sums:?}\n{}", cluster.states());
     assert!(
         is_sum_of_some(sum.wrapping_sub(acknowledged), &unknown),
-        "the sum {sum} is not {acknowledged} and some of {unknown:?}\n{}",
+        "the sum {sum} is not {acknowledged} plus a subset of {unknown:?}\n{}",
         cluster.states()
     );
     for id in VOTERS {
@@ -143,7 +143,7 @@ fn a_change_that_is_refused_during_another_change_is_proposed_again() {
         drop(closed);
         let other = other.wait(PATIENCE);
         assert!(matches!(other, Some(Outcome::Applied { .. })), "{other:?}");
-        admitted.join().expect("no panic").expect("node 3 is in");
+        admitted.join().expect("no panic").expect("node 3 joins");
     });
 }
 
@@ -172,7 +172,7 @@ fn a_change_with_an_unknown_outcome_is_proposed_to_another_node() {
     let ended = cluster.wait_until(1, "it has ended", |_| false);
     assert!(ended.is_err(), "the disk of node 1 fails");
     // `admit` asks node 1 first, and its answer is `Unknown`.
-    cluster.admit(4).expect("node 4 is in");
+    cluster.admit(4).expect("node 4 joins");
 }
 
 #[test]

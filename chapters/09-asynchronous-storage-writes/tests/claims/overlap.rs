@@ -95,7 +95,10 @@ fn a_node_writes_and_acknowledges_while_its_state_machine_is_busy() {
         assert_eq!(leader.acknowledgement(), prev + 1);
     }
     let applied = leader.follower.ask(|node| node.status().applied).unwrap();
-    assert!(applied <= FOUNDED, "5 is not applied, but up to {applied}");
+    assert!(
+        applied <= FOUNDED,
+        "5 is blocked, yet entry {applied} is applied"
+    );
     *MAY_APPLY.0.lock().expect("no panic") = true;
     MAY_APPLY.1.notify_all();
     let done = |node: &ch09_asynchronous_storage_writes::Asynchronous<Slow>| {

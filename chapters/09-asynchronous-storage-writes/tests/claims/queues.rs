@@ -76,7 +76,11 @@ fn messages_that_wait_together_share_a_ready_and_a_write() {
                 term: 2,
                 body: entries,
             };
-            leader.network.clone().send(message).expect("room");
+            leader
+                .network
+                .clone()
+                .send(message)
+                .expect("the inbox has room");
         }
         drop(release);
         asked.join().expect("no panic").expect("an answer");

@@ -70,7 +70,7 @@ fn a_panic_in_a_thread_becomes_an_error_of_its_node() {
     // The disk panics when it gets the bootstrap entry.
     let wait = node.wait_until("it has ended", |_| false);
     assert!(wait.is_err());
-    let error = node.stop().err().expect("it failed").to_string();
+    let error = node.stop().err().expect("the node has failed").to_string();
     assert_eq!(error, "the append thread panicked: a deliberate panic");
     assert_eq!(Arc::strong_count(&alive), 1);
 }
@@ -99,7 +99,7 @@ fn a_failing_state_machine_stops_its_node_and_the_error_has_the_reason() {
     let node = Asynchronous::join(1, 1, storage).expect("a node");
     let node = start(node, hands, &network, &clock);
     drop(node.wait_until("it has ended", |_| false));
-    let error = node.stop().err().expect("it failed").to_string();
+    let error = node.stop().err().expect("the node has failed").to_string();
     assert_eq!(
         error,
         "the apply thread failed: expected 8 bytes for a number, but got 3"

@@ -101,7 +101,7 @@ fn a_leader_commits_an_entry_before_its_own_write_and_applies_it_after() {
     assert_eq!(status.hard_state.commit, before.hard_state.commit + 1);
     assert_eq!(
         status.applied, before.applied,
-        "its own disk does not have the entry yet"
+        "the leader's own disk does not have the entry yet"
     );
     assert_eq!(ticket.outcome(), None);
     cluster.write(1).expect("a write");
@@ -229,5 +229,5 @@ fn a_leader_whose_disk_hangs_is_replaced_by_a_node_that_can_write() {
         5,
         "it is committed"
     );
-    assert_eq!(ticket.outcome(), None, "node 1 has not applied it");
+    assert_eq!(ticket.outcome(), None, "node 1 has not applied the entry");
 }

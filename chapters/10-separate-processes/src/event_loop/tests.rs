@@ -27,12 +27,12 @@ fn alone() -> EventLoop<MemoryStorage, Sum> {
         snapshot_every: 1,
         keep: 0,
     };
-    let mut node = Node::start(1, MemoryStorage::new(), limits).expect("nothing is stored");
+    let mut node = Node::start(1, MemoryStorage::new(), limits).expect("the storage is empty");
     let own = Peer {
         address: local.address.clone(),
         incarnation: local.incarnation,
     };
-    node.bootstrap(&own).expect("nothing is stored");
+    node.bootstrap(&own).expect("the storage is empty");
     let (to_loop, inbox) = inbox();
     let wiring = Wiring {
         local: Arc::clone(&local),
@@ -54,14 +54,14 @@ fn alone() -> EventLoop<MemoryStorage, Sum> {
         has_lost_entries: false,
     };
     event_loop.settle().expect("memory does not fail");
-    event_loop.node.lead_if_alone().expect("it is a voter");
+    event_loop.node.lead_if_alone().expect("node 1 is a voter");
     event_loop.settle().expect("memory does not fail");
     event_loop
 }
 
 impl EventLoop<MemoryStorage, Sum> {
     fn commit(&mut self, proposal: Proposal) -> Index {
-        let place = self.node.propose(proposal).expect("it leads");
+        let place = self.node.propose(proposal).expect("the node leads");
         self.settle().expect("memory does not fail");
         place.index
     }
@@ -75,7 +75,7 @@ impl EventLoop<MemoryStorage, Sum> {
             body,
         };
         let taken = self.take_event(Event::Message(message));
-        taken.expect("it is accepted");
+        taken.expect("the loop accepts the message");
     }
 
     /// Waits for the event that reports the end of a snapshot transfer, and returns it unprocessed.
@@ -116,7 +116,7 @@ async fn refuse_snapshots(listener: TcpListener) {
 async fn the_outcome_of_a_snapshot_is_not_mistaken_for_that_of_a_later_one() {
     let mut node = alone();
     let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port");
-    let address = listener.local_addr().expect("bound").to_string();
+    let address = listener.local_addr().expect("a local address").to_string();
     let follower = tokio::spawn(refuse_snapshots(listener));
     let learner = Peer {
         address: address.parse().expect("an address"),
@@ -140,10 +140,10 @@ async fn the_outcome_of_a_snapshot_is_not_mistaken_for_that_of_a_later_one() {
     node.hear(MessageBody::HeartbeatResponse { read: None });
     assert!(node.sends_a_snapshot());
 
-    node.take_event(first_has_failed).expect("it is accepted");
-    assert!(node.sends_a_snapshot(), "the second is still on its way");
+    node.take_event(first_has_failed).expect("a valid event");
+    assert!(node.sends_a_snapshot(), "the second transfer continues");
     let second_has_failed = node.end_of_transfer().await;
-    node.take_event(second_has_failed).expect("it is accepted");
+    node.take_event(second_has_failed).expect("a valid event");
     assert!(!node.sends_a_snapshot());
     follower.abort();
 }
@@ -160,7 +160,7 @@ fn a_proposal_does_not_time_out_too_early() {
         let (tick, time) = (Duration::from_millis(tick), Duration::from_millis(time));
         let mut clock = Clock::new(tick, time);
         clock.now = 7;
-        let ticks = u32::try_from(clock.deadline() - clock.now).expect("not many");
+        let ticks = u32::try_from(clock.deadline() - clock.now).expect("the count fits");
         // The first tick may come immediately.
         let least = tick * (ticks - 1);
         assert!((time..time + tick).contains(&least), "{tick:?}: {least:?}");

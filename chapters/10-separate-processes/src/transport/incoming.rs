@@ -192,7 +192,7 @@ impl Connection {
             },
             Frame::Here(peer) => Event::Here(from, peer),
             // This refusal does not answer a request to join. It means that this node was removed:
-            // a member sends it to any permanently removed node that contacts the member.
+            // members send this frame to any permanently removed node that contacts them.
             Frame::JoinAnswer(JoinAnswer::Refused(why)) => Event::TurnedAway(from, printable(&why)),
             Frame::MembersAre(members) => Event::Removed(members),
             Frame::Ping => return writer.send(&Frame::Pong).await,

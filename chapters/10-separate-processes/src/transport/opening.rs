@@ -129,7 +129,7 @@ mod tests {
     /// sends `answer` and closes the connection.
     async fn answered_with(answer: &'static [u8]) -> OpenError {
         let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port");
-        let address = listener.local_addr().expect("bound").to_string();
+        let address = listener.local_addr().expect("a local address").to_string();
         tokio::spawn(async move {
             let (mut stream, _) = listener.accept().await.expect("a connection");
             let _ = stream.read(&mut [0; 1024]).await;
@@ -142,7 +142,7 @@ mod tests {
         };
         let address = address.parse().expect("an address");
         let opened = connect(&address, hello).await;
-        opened.map(|_| ()).expect_err("nobody has welcomed it")
+        opened.map(|_| ()).expect_err("the server sends no welcome")
     }
 
     #[tokio::test]
@@ -159,6 +159,6 @@ mod tests {
     async fn a_node_that_closes_the_connection_may_run_another_version() {
         let error = answered_with(b"").await;
         assert!(error.to_string().contains("another version"), "{error}");
-        assert!(error.will_pass(), "it may be stopping");
+        assert!(error.will_pass(), "the other node may be stopping");
     }
 }

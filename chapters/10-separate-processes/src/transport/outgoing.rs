@@ -483,14 +483,14 @@ mod tests {
     async fn a_lost_peer_that_sends_a_request_receives_an_answer() {
         let socket = TcpSocket::new_v4().expect("a socket");
         socket.bind(([127, 0, 0, 1], 0).into()).expect("a port");
-        let address = parse(socket.local_addr().expect("bound"));
+        let address = parse(socket.local_addr().expect("a local address"));
         let (wiring, mut deliveries) = wiring();
         let peer = Peer::connect(2, address, None, &wiring);
-        let delivery = deliveries.recv().await.expect("it is told");
+        let delivery = deliveries.recv().await.expect("the loss is reported");
         assert!(matches!(delivery.event, Event::PeerLost(2)));
         assert!(!peer.send(Frame::Pong));
 
-        let listener = socket.listen(1).expect("it is bound");
+        let listener = socket.listen(1).expect("the socket is bound");
         peer.retry();
         assert!(peer.send(Frame::Pong));
         let (stream, _) = listener.accept().await.expect("node 1 connects");
@@ -498,7 +498,7 @@ mod tests {
         let (mut reader, mut writer) = (FrameReader::new(read), FrameWriter::new(write));
         reader.hello().await.expect("a hello");
         let welcomed = writer.send(&HelloAnswer::Welcome).await;
-        welcomed.expect("it is read");
+        welcomed.expect("the welcome is sent");
         let mut next = async || reader.next::<Frame>().await.expect("a frame");
         assert!(matches!(next().await, Frame::Here(_)));
         assert_eq!(next().await, Frame::Pong);
@@ -509,7 +509,7 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn a_snapshot_to_an_old_address_of_the_peer_is_reported_as_lost() {
         let silent = TcpListener::bind("127.0.0.1:0").await.expect("a port");
-        let address = parse(silent.local_addr().expect("bound"));
+        let address = parse(silent.local_addr().expect("a local address"));
         let (wiring, mut deliveries) = wiring();
         let peer = Peer::connect(2, address, None, &wiring);
         let message = Message {
@@ -522,7 +522,7 @@ mod tests {
         };
         assert!(peer.send_snapshot(7, message));
         drop((peer, wiring));
-        let delivery = deliveries.recv().await.expect("it is told");
+        let delivery = deliveries.recv().await.expect("the loss is reported");
         assert!(matches!(
             delivery.event,
             Event::Snapshot {

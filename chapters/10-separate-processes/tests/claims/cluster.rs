@@ -24,7 +24,7 @@ async fn three_nodes_over_sockets_reach_the_sum_14() {
         .map(|(id, node)| (*id, node.address().clone()))
         .collect();
     cluster
-        .until("all know all addresses", |states| {
+        .until("all nodes know all addresses", |states| {
             states.values().all(|state| state.peers == addresses)
         })
         .await;
@@ -41,7 +41,11 @@ async fn a_node_has_applied_a_proposal_when_it_answers() {
         let Outcome::Applied { index, sum, .. } = cluster.add(id, 100).await else {
             unreachable!("add says so");
         };
-        let own = cluster.nodes[&id].handle().status().await.expect("it runs");
+        let own = cluster.nodes[&id]
+            .handle()
+            .status()
+            .await
+            .expect("the node is running");
         assert!(own.applied >= index && own.sum >= sum, "{own:?}");
     }
 }
@@ -119,7 +123,7 @@ async fn a_follower_that_is_cut_off_answers_that_there_is_no_leader_or_that_the_
         "{outcome}"
     );
     cluster
-        .until("it has lost its leader", |states| {
+        .until("the survivor has no leader", |states| {
             states[&survivor].leader.is_none()
         })
         .await;
@@ -137,20 +141,20 @@ async fn a_node_that_kept_its_data_returns_and_announces_its_new_address() {
     let kept = MemoryStorage::new();
     let startup = join(&cluster.nodes[&1], 1);
     let node = Server::start::<_, Sum>(settings(2, startup), kept.clone()).await;
-    cluster.nodes.insert(2, node.expect("it starts"));
+    cluster.nodes.insert(2, node.expect("the node starts"));
     cluster.joined(2).await;
     let startup = join(&cluster.nodes[&1], 1);
     cluster.start(settings(3, startup)).await;
     cluster.all_reach(14).await;
 
-    let node = cluster.nodes.remove(&2).expect("it is there");
-    let identity = node.identity().expect("it has joined");
+    let node = cluster.nodes.remove(&2).expect("node 2 is running");
+    let identity = node.identity().expect("node 2 has joined");
     let old = node.address().clone();
     node.stop().await;
     cluster.add(1, 100).await;
 
     let node = Server::start::<_, Sum>(settings(2, Startup::Restart(identity)), kept).await;
-    let node = node.expect("it starts");
+    let node = node.expect("the node starts");
     let new = node.address().clone();
     assert_ne!(old, new);
     cluster.nodes.insert(2, node);
@@ -175,9 +179,9 @@ async fn an_id_that_is_in_use_is_refused_with_the_reason() {
             MemoryStorage::new(),
         )
         .await
-        .expect("it starts");
+        .expect("the node starts");
         let failed = timeout(DEADLINE, impostor.failed()).await;
-        let why = failed.expect("it is told").to_string();
+        let why = failed.expect("the impostor fails in time").to_string();
         assert!(why.contains("belongs to a member at 127.0.0.1:"), "{why}");
     }
     cluster.add(1, 1).await;
@@ -224,7 +228,7 @@ async fn the_remaining_members_forget_a_removed_member_and_keep_committing() {
     let outcome = cluster.offer(leader, Proposal::Change(change)).await;
     assert_applied(&outcome, &cluster.states().await);
     cluster
-        .until("the others have forgotten it", |states| {
+        .until("the others forget the removed node", |states| {
             let mut others = states.values().filter(|state| state.id != removed);
             others.all(|state| !state.peers.contains_key(&removed))
         })
@@ -326,7 +330,7 @@ async fn a_member_stays_reachable_while_the_log_contains_an_old_address_and_corr
     let mut cluster = Cluster::of_one().await;
     let startup = join(&cluster.nodes[&1], 1);
     cluster.start(settings(2, startup)).await;
-    let identity = cluster.nodes[&2].identity().expect("it has joined");
+    let identity = cluster.nodes[&2].identity().expect("node 2 has joined");
     let left = Peer {
         address: "127.0.0.1:1".parse().expect("an address"),
         incarnation: identity.incarnation,
@@ -346,14 +350,17 @@ async fn a_member_stays_reachable_while_the_log_contains_an_old_address_and_corr
 }
 
 /// Node 2 was added, but node 1 has not applied the change yet. If the leader fails now, node 2 may
-/// need node 1's vote, and no other node could forward it.
+/// need node 1's vote, and no other node could forward that vote.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_member_that_is_not_in_the_log_yet_receives_answers() {
     let cluster = Cluster::of_one().await;
     let node = &cluster.nodes[&1];
     let newcomer = tokio::net::TcpListener::bind("127.0.0.1:0").await;
     let newcomer = newcomer.expect("a port");
-    let address = newcomer.local_addr().expect("bound").to_string();
+    let address = newcomer
+        .local_addr()
+        .expect("the listener is bound")
+        .to_string();
     let hello = Hello {
         cluster: node.cluster(),
         from: 2,
@@ -366,7 +373,7 @@ async fn a_member_that_is_not_in_the_log_yet_receives_answers() {
         incarnation: Incarnation(2),
     };
     let here = Frame::Here(here);
-    writer.send(&here).await.expect("it is read");
+    writer.send(&here).await.expect("the frame is sent");
     let answered = timeout(DEADLINE, newcomer.accept()).await;
     assert!(matches!(answered, Ok(Ok(_))), "node 1 does not connect");
 }

@@ -103,13 +103,13 @@ fn a_port_in_use_and_an_unknown_host_cause_an_error_of_one_line() {
 fn a_closed_output_is_not_an_error() {
     let mut command = program(&["--demo"]);
     let piped = command.stdout(Stdio::piped()).stderr(Stdio::piped());
-    let mut child = piped.spawn().expect("it starts");
+    let mut child = piped.spawn().expect("the program starts");
     let mut output = BufReader::new(child.stdout.take().expect("a pipe"));
     let mut line = String::new();
-    output.read_line(&mut line).expect("it can be read");
+    output.read_line(&mut line).expect("stdout is readable");
     assert!(line.starts_with("node 1 is started"), "{line}");
     drop(output);
-    let ended = child.wait_with_output().expect("it ends");
+    let ended = child.wait_with_output().expect("the program exits");
     assert_eq!(String::from_utf8_lossy(&ended.stderr), "");
     assert_eq!(ended.status.code(), Some(0));
 }

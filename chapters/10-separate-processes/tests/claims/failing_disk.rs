@@ -95,12 +95,12 @@ impl Pair {
         };
         let nodes = [start(1, &disks[0]), start(2, &disks[1])];
         let mut pair = Pair { disks, nodes };
-        pair.nodes[0].bootstrap(&peer()).expect("nothing is there");
+        pair.nodes[0].bootstrap(&peer()).expect("the disk is empty");
         pair.settle();
-        pair.nodes[0].lead_if_alone().expect("it is a voter");
+        pair.nodes[0].lead_if_alone().expect("node 1 is a voter");
         pair.settle();
         let change = Proposal::Change(peer().added(2));
-        pair.nodes[0].propose(change).expect("it leads");
+        pair.nodes[0].propose(change).expect("node 1 leads");
         pair.settle();
         assert!(pair.nodes.iter().all(Node::is_member));
         pair
@@ -119,7 +119,7 @@ impl Pair {
 
     fn carry(&mut self, message: Message) {
         let to = usize::from(message.to == 2);
-        self.nodes[to].step(message).expect("it is accepted");
+        self.nodes[to].step(message).expect("the message is valid");
     }
 }
 
@@ -135,7 +135,9 @@ fn turn(node: &mut Node<Faulty, Sum>) -> Result<Vec<Message>, DiskError> {
 /// Runs a node whose disk fails. It must return an error and send nothing.
 fn fails_without_sending(node: &mut Node<Faulty, Sum>) {
     let (mut sent, before) = (Vec::new(), node.status().applied);
-    let error = node.turn(|message| sent.push(message)).expect_err("a fire");
+    let error = node
+        .turn(|message| sent.push(message))
+        .expect_err("the disk fails");
     assert_eq!(error.to_string(), "the disk is on fire");
     assert_eq!(sent, []);
     assert_eq!(node.status().applied, before);
@@ -145,8 +147,8 @@ fn fails_without_sending(node: &mut Node<Faulty, Sum>) {
 fn a_follower_does_not_acknowledge_entries_that_its_disk_did_not_store() {
     let mut pair = Pair::new();
     let proposed = pair.nodes[0].propose(Proposal::Command(command(5)));
-    proposed.expect("it leads");
-    for message in turn(&mut pair.nodes[0]).expect("its disk works") {
+    proposed.expect("node 1 leads");
+    for message in turn(&mut pair.nodes[0]).expect("node 1's disk works") {
         pair.carry(message);
     }
     pair.disks[1].fail();
@@ -156,7 +158,7 @@ fn a_follower_does_not_acknowledge_entries_that_its_disk_did_not_store() {
 #[test]
 fn a_follower_does_not_send_a_vote_that_its_disk_did_not_store() {
     let mut pair = Pair::new();
-    pair.nodes[0].hand_over().expect("there is another");
+    pair.nodes[0].hand_over().expect("node 2 can take over");
     for place in [0, 1] {
         for message in turn(&mut pair.nodes[place]).expect("the disks work") {
             pair.carry(message);
@@ -173,7 +175,7 @@ fn a_leader_does_not_send_entries_that_its_disk_did_not_store() {
     let mut pair = Pair::new();
     pair.disks[0].fail();
     let proposed = pair.nodes[0].propose(Proposal::Command(command(5)));
-    proposed.expect("it leads");
+    proposed.expect("node 1 leads");
     fails_without_sending(&mut pair.nodes[0]);
 }
 
@@ -188,14 +190,14 @@ async fn a_leader_whose_disk_fails_reports_it_and_stops_and_the_others_continue(
         };
         let disk = Faulty::new();
         let node = Server::start::<_, Sum>(settings(id, startup), disk.clone()).await;
-        cluster.nodes.insert(id, node.expect("it starts"));
+        cluster.nodes.insert(id, node.expect("the node starts"));
         cluster.joined(id).await;
         disks.insert(id, disk);
     }
     cluster.all_reach(14).await;
 
     let leader = cluster.leader(&[1, 2, 3]).await;
-    let mut failing = cluster.nodes.remove(&leader).expect("it is there");
+    let mut failing = cluster.nodes.remove(&leader).expect("the leader runs");
     disks[&leader].fail();
     let outcome = failing.handle().propose(command(1000)).await;
     assert!(

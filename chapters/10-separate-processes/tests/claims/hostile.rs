@@ -19,7 +19,7 @@ use tokio::time::timeout;
 
 async fn connect(node: &Server) -> TcpStream {
     let address = node.bound().to_string();
-    TcpStream::connect(address).await.expect("it listens")
+    TcpStream::connect(address).await.expect("the node listens")
 }
 
 fn member_hello(node: &Server) -> Hello {
@@ -34,8 +34,8 @@ fn member_hello(node: &Server) -> Hello {
 async fn greet(node: &Server, hello: Hello) -> (HelloAnswer, TcpStream) {
     let mut stream = connect(node).await;
     let mut writer = FrameWriter::new(&mut stream);
-    writer.add_hello(&hello).expect("it is small");
-    writer.flush().await.expect("it is read");
+    writer.add_hello(&hello).expect("the hello is small");
+    writer.flush().await.expect("the hello is sent");
     let answer = FrameReader::new(&mut stream)
         .next()
         .await
@@ -80,7 +80,7 @@ async fn still_works(cluster: &Cluster) {
 }
 
 fn framed(bytes: &[u8]) -> Vec<u8> {
-    let length = u32::try_from(bytes.len()).expect("short");
+    let length = u32::try_from(bytes.len()).expect("the data is short");
     [length.to_le_bytes().as_slice(), bytes].concat()
 }
 
@@ -164,7 +164,7 @@ async fn a_hello_for_another_cluster_or_node_is_refused_with_the_reason() {
 async fn a_giant_frame_is_refused_before_its_data_is_read() {
     let cluster = Cluster::of_one().await;
     let node = &cluster.nodes[&1];
-    let one_too_many = u32::try_from(codec::MAX_BYTES + 1).expect("it fits");
+    let one_too_many = u32::try_from(codec::MAX_BYTES + 1).expect("the length fits");
     for length in [one_too_many, u32::MAX] {
         let mut stream = as_member(node).await;
         stream.write_all(&length.to_le_bytes()).await.expect("sent");
@@ -177,7 +177,7 @@ async fn a_giant_frame_is_refused_before_its_data_is_read() {
 async fn an_incomplete_frame_changes_nothing() {
     let cluster = Cluster::of_one().await;
     let node = &cluster.nodes[&1];
-    let whole = framed(&codec::encode(&Frame::Ping).expect("it is small"));
+    let whole = framed(&codec::encode(&Frame::Ping).expect("the frame is small"));
     for end in 1..whole.len() {
         let mut stream = as_member(node).await;
         stream.write_all(&whole[..end]).await.expect("sent");
@@ -197,7 +197,7 @@ async fn invalid_or_unexpected_frames_close_the_connection() {
         term: 1,
         body: MessageBody::TimeoutNow,
     };
-    let encoded = |frame: &Frame| codec::encode(frame).expect("it is small");
+    let encoded = |frame: &Frame| codec::encode(frame).expect("the frame is small");
     for bytes in [
         Vec::new(),
         vec![0xff; 64],
@@ -295,7 +295,7 @@ async fn well_formed_frames_with_impossible_contents_are_ignored() {
     // The node has read all of these frames and is still running.
     let pong = async {
         loop {
-            if let Frame::Pong = reader.next().await.expect("still open") {
+            if let Frame::Pong = reader.next().await.expect("the connection is open") {
                 return;
             }
         }
@@ -321,8 +321,8 @@ async fn nodes_with_impossible_addresses_or_ids_cannot_join() {
     assert_eq!(cluster.states().await[&1].peers.len(), 1);
 }
 
-/// One member answers the hello and then stops reading. The other three keep running, and send it
-/// far more data than their queues and its socket can buffer.
+/// One member answers the hello and then stops reading. The other three keep running, and send that
+/// member far more data than their queues and its socket can buffer.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_member_that_reads_nothing_does_not_delay_the_others() {
     let cluster = Cluster::of_three().await;
@@ -330,7 +330,10 @@ async fn a_member_that_reads_nothing_does_not_delay_the_others() {
     let deaf = tokio::net::TcpListener::bind("127.0.0.1:0")
         .await
         .expect("a port");
-    let address = deaf.local_addr().expect("bound").to_string();
+    let address = deaf
+        .local_addr()
+        .expect("the listener is bound")
+        .to_string();
     let mut held = JoinSet::new();
     held.spawn(async move {
         let mut open = Vec::new();

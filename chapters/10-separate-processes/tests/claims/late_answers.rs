@@ -21,7 +21,7 @@ fn propose(cluster: &Cluster, node: NodeId, number: u64) -> JoinHandle<Outcome> 
 
 async fn next(held: &mut UnboundedReceiver<Held>) -> Held {
     let next = timeout(DEADLINE, held.recv()).await;
-    next.ok().flatten().expect("such a frame is sent")
+    next.ok().flatten().expect("a frame is held back")
 }
 
 /// A follower sends requests before and after a restart, and the network holds all of them back.
@@ -56,7 +56,7 @@ async fn an_answer_to_an_earlier_run_is_not_mistaken_for_a_new_one() {
     drop(later_requests);
     network.cut(&[follower], false).await;
     for client in later {
-        let outcome = timeout(DEADLINE, client).await.expect("it is answered");
+        let outcome = timeout(DEADLINE, client).await.expect("an answer arrives");
         assert!(matches!(outcome, Ok(Outcome::Unknown(_))), "{outcome:?}");
     }
 
@@ -83,7 +83,7 @@ async fn reordered_and_duplicated_answers_reach_the_right_clients() {
         answer.arrive().await;
     }
     for (number, client) in clients {
-        let outcome = timeout(DEADLINE, client).await.expect("it is answered");
+        let outcome = timeout(DEADLINE, client).await.expect("an answer arrives");
         let Ok(Outcome::Applied { index, .. }) = outcome else {
             panic!("{number}: {outcome:?}");
         };
@@ -117,8 +117,8 @@ async fn an_answer_from_an_earlier_term_does_not_hide_current_ones() {
             read: Some(ReadId(u64::MAX)),
         },
     });
-    writer.send(&late).await.expect("it is read");
-    writer.send(&Frame::Ping).await.expect("it is read");
+    writer.send(&late).await.expect("the frame is sent");
+    writer.send(&Frame::Ping).await.expect("the frame is sent");
     assert!(matches!(reader.next().await, Ok(Frame::Pong)));
 
     cluster.nodes.remove(&lost);
@@ -149,12 +149,12 @@ async fn an_answer_to_an_earlier_question_does_not_prove_that_a_member_is_alive(
     let node = &cluster.nodes[&leader];
     let unchanged = Peer {
         address: node.address().clone(),
-        incarnation: node.identity().expect("it has joined").incarnation,
+        incarnation: node.identity().expect("the leader has joined").incarnation,
     };
     let change = Proposal::Change(unchanged.moved(leader));
     assert_applied(
         &cluster.offer(leader, change).await,
-        &"two of three are there",
+        &"two of three members respond",
     );
     let answer = next(&mut held).await;
     cluster.nodes.remove(&lost);

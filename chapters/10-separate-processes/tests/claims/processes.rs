@@ -51,8 +51,8 @@ fn the_others_continue_when_the_leader_is_killed() {
     let [mut first, mut second, mut third] = three();
     third.until_sum(14);
     let killed = first.status()["leader"].clone();
-    assert_eq!(killed, json!(1), "nobody had a reason to replace it");
-    first.child.kill().expect("it runs");
+    assert_eq!(killed, json!(1), "node 1 is still the leader");
+    first.child.kill().expect("node 1 is running");
     for node in [&mut second, &mut third] {
         node.until("there is another leader", |status| {
             status["leader"].is_u64() && status["leader"] != killed
@@ -114,7 +114,7 @@ fn ctrl_c_and_sigterm_always_end_a_node_within_a_second() {
         let (mut alone, address) = listening(&["--bootstrap", "--id", "1"]);
         let (mut member, _) = listening(&["--id", "2", "--join", &format!("1={address}")]);
         member.until_sum(6);
-        member.child.kill().expect("it runs");
+        member.child.kill().expect("node 2 is running");
         // One of two nodes is not a majority, so this proposal waits.
         alone.type_line("p 1");
         // This node waits for a member that does not exist.
@@ -124,7 +124,7 @@ fn ctrl_c_and_sigterm_always_end_a_node_within_a_second() {
             node.signal(signal);
             let (status, took) = node.ended();
             let limit = a_second(program(&["--help"]));
-            assert!(took < limit, "{signal}: {took:?} of {limit:?}");
+            assert!(took < limit, "{signal}: took {took:?}, limit {limit:?}");
             // The process exits cleanly or after a timeout, but is never killed by the signal.
             let by_itself = status.code() == Some(0);
             let in_time = took < Duration::from_millis(700);

@@ -23,7 +23,7 @@ async fn read_slowly(stream: TcpStream, has_read: Arc<AtomicBool>) -> usize {
     reader.hello().await.expect("a hello");
     let mut writer = FrameWriter::new(write);
     let welcome = writer.send(&HelloAnswer::Welcome).await;
-    welcome.expect("it is read");
+    welcome.expect("the welcome is sent");
     let mut messages = 0;
     while let Ok(frame) = reader.next().await {
         messages += usize::from(matches!(frame, Frame::Raft(_)));
@@ -37,7 +37,10 @@ async fn read_slowly(stream: TcpStream, has_read: Arc<AtomicBool>) -> usize {
 async fn a_node_that_stops_waits_until_its_peers_have_read_its_messages() {
     let mut cluster = Cluster::of_one().await;
     let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port");
-    let address = listener.local_addr().expect("bound").to_string();
+    let address = listener
+        .local_addr()
+        .expect("the listener is bound")
+        .to_string();
     let peer = Peer {
         address: address.parse().expect("an address"),
         incarnation: Incarnation(2),
@@ -47,17 +50,17 @@ async fn a_node_that_stops_waits_until_its_peers_have_read_its_messages() {
     let (stream, _) = timeout(DEADLINE, listener.accept())
         .await
         .expect("node 1 connects")
-        .expect("it can be accepted");
+        .expect("the connection is accepted");
     let has_read = Arc::new(AtomicBool::new(false));
     let reading = tokio::spawn(read_slowly(stream, Arc::clone(&has_read)));
 
-    let node = cluster.nodes.remove(&1).expect("it is there");
+    let node = cluster.nodes.remove(&1).expect("node 1 is running");
     let began = Instant::now();
     node.stop().await;
     let took = began.elapsed();
     assert!(
         has_read.load(Ordering::Relaxed) || took >= NO_LONGER,
-        "it ended after {took:?}, and the other was still reading"
+        "node 1 stopped after {took:?}, while its peer was still reading"
     );
     assert!(reading.await.expect("no panic") > 0);
 }

@@ -95,7 +95,7 @@ impl Cluster {
         };
         let disk = self.disks.entry(id).or_default().clone();
         let node = Server::start::<_, Sum>(settings, disk).await;
-        let node = node.expect("it starts");
+        let node = node.expect("the node starts");
         // Only the proxy knows the node's real listen address.
         network.connect(front, id, node.bound().clone());
         self.nodes.insert(id, node);
@@ -104,8 +104,8 @@ impl Cluster {
 
     /// Stops a node, and returns the settings needed to restart it.
     pub(crate) async fn stop(&mut self, id: NodeId) -> Settings {
-        let node = self.nodes.remove(&id).expect("it runs");
-        let identity = node.identity().expect("it has joined");
+        let node = self.nodes.remove(&id).expect("the node is running");
+        let identity = node.identity().expect("the node has joined");
         let advertise = Some(node.address().clone());
         node.stop().await;
         Settings {
@@ -118,7 +118,7 @@ impl Cluster {
     pub(crate) async fn resume_behind(&mut self, network: &Network, settings: Settings) {
         let id = settings.id;
         let node = Server::start::<_, Sum>(settings, self.disks[&id].clone()).await;
-        let node = node.expect("it starts");
+        let node = node.expect("the node starts");
         network.listens(id, node.bound().clone());
         self.nodes.insert(id, node);
         self.joined(id).await;
@@ -133,7 +133,7 @@ impl Cluster {
     pub(crate) async fn start_with<M: StateMachine>(&mut self, settings: Settings) {
         let id = settings.id;
         let server = Server::start::<_, M>(settings, MemoryStorage::new()).await;
-        self.nodes.insert(id, server.expect("it starts"));
+        self.nodes.insert(id, server.expect("the node starts"));
         self.joined(id).await;
     }
 
@@ -202,7 +202,7 @@ impl Cluster {
         let states = self
             .until("they follow one leader", |states| agreed(states).is_some())
             .await;
-        agreed(&states).expect("as waited for")
+        agreed(&states).expect("the nodes agree on a leader")
     }
 
     /// Proposes a number, and waits until it is applied.

@@ -53,7 +53,7 @@ impl Held {
     /// Delivers the frame. Calling this again delivers a duplicate.
     pub(crate) async fn arrive(&self) {
         let arrived = self.way.lock().await.send(&self.frame).await;
-        arrived.expect("the receiver reads it");
+        arrived.expect("the frame is delivered");
     }
 }
 
@@ -113,7 +113,10 @@ impl Network {
 
     pub(crate) async fn front(&self) -> Front {
         let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port");
-        let address = listener.local_addr().expect("bound").to_string();
+        let address = listener
+            .local_addr()
+            .expect("the listener is bound")
+            .to_string();
         Front {
             address: address.parse().expect("an address"),
             listener,

@@ -41,7 +41,7 @@ impl Node {
             .stdout(Stdio::piped())
             .stderr(Stdio::piped())
             .spawn()
-            .expect("it starts");
+            .expect("the program starts");
         let output = BufReader::new(child.stdout.take().expect("a pipe"));
         let (sender, lines) = channel();
         thread::spawn(move || {
@@ -73,7 +73,7 @@ impl Node {
 
     pub(crate) fn type_line(&mut self, line: &str) {
         let input = self.input.as_mut().expect("the input is open");
-        writeln!(input, "{line}").expect("it reads its input");
+        writeln!(input, "{line}").expect("the node reads its input");
     }
 
     pub(crate) fn end_input(&mut self) {
@@ -158,7 +158,7 @@ impl Node {
                 return status;
             }
             if Instant::now() > deadline {
-                self.fail(&format!("{what}: not so, but {status}"));
+                self.fail(&format!("{what}: timed out with status {status}"));
             }
             thread::sleep(LOOK);
         }
@@ -186,10 +186,10 @@ impl Node {
         // Stdout closes when the process exits, so the wait after this loop is short.
         while self.next_line().is_some() {
             if began.elapsed() > DEADLINE {
-                self.fail("it goes on talking");
+                self.fail("the node keeps printing and does not exit");
             }
         }
-        let status = self.child.wait().expect("it is our child");
+        let status = self.child.wait().expect("waiting succeeds");
         let took = began.elapsed();
         self.end_log();
         (status, took)
@@ -200,17 +200,17 @@ impl Node {
         self.type_line(command);
         let (status, _) = self.ended();
         if !status.success() {
-            self.fail(&format!("it ended with {status}"));
+            self.fail(&format!("the node exited with {status}"));
         }
     }
 
     /// Kills the node like `kill -9`.
     pub(crate) fn kill(&mut self) {
-        if let Some(status) = self.child.try_wait().expect("it is our child") {
-            self.fail(&format!("it has ended by itself, with {status}"));
+        if let Some(status) = self.child.try_wait().expect("waiting succeeds") {
+            self.fail(&format!("the node has already exited with {status}"));
         }
-        self.child.kill().expect("it runs");
-        self.child.wait().expect("it ends");
+        self.child.kill().expect("the process is running");
+        self.child.wait().expect("the process exits");
         self.end_log();
     }
 
@@ -218,11 +218,11 @@ impl Node {
     pub(crate) fn signal(&self, name: &str) {
         let id = self.child.id().to_string();
         let sent = Command::new("kill").args([name, &id]).status();
-        assert!(sent.expect("there is a kill").success());
+        assert!(sent.expect("`kill` is installed").success());
     }
 
     pub(crate) fn is_running(&mut self) -> bool {
-        self.child.try_wait().expect("it is our child").is_none()
+        self.child.try_wait().expect("waiting succeeds").is_none()
     }
 
     /// The stdout read so far.
@@ -246,7 +246,7 @@ impl Node {
             let _ = writeln!(self.said, "{line}");
         }
         let log = self.log();
-        panic!("{why}\n\nit has said:\n{}\nand logged:\n{log}", self.said)
+        panic!("{why}\n\nstdout:\n{}\nstderr:\n{log}", self.said)
     }
 }
 

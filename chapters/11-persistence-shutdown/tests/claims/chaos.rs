@@ -60,7 +60,7 @@ impl Chaos {
     /// Starts a client for a node.
     fn employ(&mut self, id: u64, mut node: Node) {
         self.clients.employ(id);
-        let input = node.input.take().expect("its input");
+        let input = node.input.take().expect("the node has its input");
         let lines = std::mem::replace(&mut node.lines, channel().1);
         let clients = Arc::clone(&self.clients);
         let client = thread::spawn(move || clients.work(id, input, lines));
@@ -92,14 +92,14 @@ impl Chaos {
         self.all_at_once += usize::from(victims.len() == 3);
         let mut clients = Vec::new();
         for id in victims {
-            let (mut node, client) = self.nodes.remove(id).expect("it runs");
+            let (mut node, client) = self.nodes.remove(id).expect("the node is running");
             node.kill();
             self.logs.entry(*id).or_default().push_str(&node.log());
             self.clients.dismiss(*id);
             clients.push(client);
         }
         for client in clients {
-            client.join().expect("no panic");
+            client.join().expect("the client does not panic");
         }
     }
 
@@ -118,14 +118,16 @@ impl Chaos {
             self.clients.dismiss(*id);
         }
         for (id, (mut node, client)) in std::mem::take(&mut self.nodes) {
-            let (input, lines) = client.join().expect("no panic");
+            let (input, lines) = client.join().expect("the client does not panic");
             (node.input, node.lines) = (Some(input), lines);
             nodes.insert(id, node);
         }
         // This is the last proposal, so it is applied after all pending ones.
-        let first = nodes.get_mut(&1).expect("it runs");
+        let first = nodes.get_mut(&1).expect("the node is running");
         first.add(1);
-        let sum = first.status()["sum"].as_u64().expect("a sum");
+        let sum = first.status()["sum"]
+            .as_u64()
+            .expect("the status has a sum");
         for node in nodes.values_mut() {
             node.until_sum(sum);
             node.type_line("stop");
@@ -140,7 +142,7 @@ impl Chaos {
 
     /// The current contents of a node's file.
     fn file(&self, id: u64) -> Contents {
-        let bytes = fs::read(self.site.file(id)).expect("it is there");
+        let bytes = fs::read(self.site.file(id)).expect("the file exists");
         decode(&bytes).unwrap_or_else(|damage| panic!("node {id}: {damage}"))
     }
 
@@ -196,7 +198,7 @@ impl Log {
             let Some(command) = entry.command() else {
                 continue;
             };
-            let number = u64::from_le_bytes(command[..].try_into().expect("a number"));
+            let number = u64::from_le_bytes(command[..].try_into().expect("a u64 command"));
             let before = numbers.insert(number, entry.index);
             assert_eq!(before, None, "{number} is in the log twice");
         }
@@ -268,7 +270,7 @@ fn every_acknowledged_proposal_counts_once_if_killed_nodes_need_snapshots() {
 /// Returns the number of restarts after which a node needed a snapshot.
 fn restarts_with_a_snapshot(seed: u64) -> u32 {
     let mut random = StdRng::seed_from_u64(seed);
-    // After a snapshot, each node keeps a quarter of the snapshot interval, or twenty entries. This
+    // After a snapshot, each node keeps twenty entries, a quarter of the snapshot interval. This
     // is more than a round adds, so the test sees every entry.
     let mut chaos = Chaos::new(&["--snapshot-every", "80"]);
     let mut log = Log::default();

@@ -116,7 +116,7 @@ fn two_processes_cannot_use_the_same_directory() {
 fn a_directory_that_cannot_be_created_causes_an_error_of_one_line() {
     let site = Site::new();
     let directory = site.directory(1);
-    std::fs::write(&directory, "a file").expect("it can be written");
+    std::fs::write(&directory, "a file").expect("the file is writable");
     let (code, output, errors) = run(Some(&directory), &["--bootstrap"], "");
     assert_eq!((code, output.as_str()), (Some(1), ""));
     assert!(

@@ -58,7 +58,7 @@ fn contents() -> Contents {
 }
 
 fn file() -> Vec<u8> {
-    encode(&contents()).expect("it is small")
+    encode(&contents()).expect("the contents are small")
 }
 
 #[test]
@@ -71,7 +71,7 @@ fn written_contents_are_read_unchanged() {
         },
         ..contents()
     };
-    assert_eq!(decode(&encode(&long).expect("in pieces")), Ok(long));
+    assert_eq!(decode(&encode(&long).expect("long data fits")), Ok(long));
 }
 
 #[test]
@@ -123,7 +123,7 @@ fn a_file_with_inconsistent_contents_is_refused() {
     let wrong = |change: fn(&mut Contents)| {
         let mut contents = contents();
         change(&mut contents);
-        let damage = decode(&encode(&contents).expect("it is small"));
+        let damage = decode(&encode(&contents).expect("the contents are small"));
         assert!(
             matches!(damage, Err(Damage::Contradiction(_))),
             "{damage:?}"
@@ -147,27 +147,27 @@ fn the_leader_detects_a_node_with_an_old_copy_of_its_file() {
     let site = Site::with_tick(200);
     let [mut first, _second, mut third] = site.three(&[]);
     third.end_with("stop");
-    let copy = fs::read(site.file(3)).expect("it is there");
+    let copy = fs::read(site.file(3)).expect("the file exists");
     let mut third = site.again(3);
     first.add(100);
     third.until_sum(114);
     third.end_with("stop");
-    fs::write(site.file(3), copy).expect("it can be written");
+    fs::write(site.file(3), copy).expect("the file is writable");
     let mut third = site.again(3);
     third.until_logged("its storage has lost entries that it acknowledged. Continuing is unsafe");
-    assert!(third.is_running(), "nothing that a peer says stops a node");
+    assert!(third.is_running(), "a peer's message must not stop a node");
 }
 
 /// Starts a node with this file, and returns its exit code and stderr.
 fn start_with(bytes: &[u8]) -> (Option<i32>, String) {
     let site = tempfile::tempdir().expect("a temporary directory");
     let file = site.path().join("node.raft");
-    fs::write(&file, bytes).expect("it can be written");
+    fs::write(&file, bytes).expect("the file is writable");
     let (code, _, errors) = process::run(program(Some(site.path()), &[]), "");
     assert_eq!(
-        fs::read(&file).expect("it is there"),
+        fs::read(&file).expect("the file exists"),
         bytes,
-        "left as it was"
+        "the file is unchanged"
     );
     assert!(errors.contains(&file.display().to_string()), "{errors}");
     (code, errors)

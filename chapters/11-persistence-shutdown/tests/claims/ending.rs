@@ -73,13 +73,15 @@ fn a_node_whose_disk_hangs_ends_within_a_second_and_keeps_what_it_has_acknowledg
         node.rest_of_line("bench: 100 in flight, 1900 applied, ");
         let pipe = site.directory(1).join("node.raft.tmp");
         let made = Command::new("mkfifo").arg(&pipe).status();
-        assert!(made.expect("there is a mkfifo").success());
+        assert!(made.expect("mkfifo is installed").success());
         node.type_line("p 1000");
         // Opening the pipe for reading blocks until the node opens it for writing, which shows that
         // the write has begun.
         let (opened, is_open) = channel();
         let opening = thread::spawn(move || opened.send(File::open(pipe)));
-        let held = is_open.recv_timeout(DEADLINE).expect("the node writes");
+        let held = is_open
+            .recv_timeout(DEADLINE)
+            .expect("the node opens the pipe");
         end_with_signal(&mut node, signal, 1);
         assert!(!node.said().contains("propose 1000"), "{}", node.said());
         drop(held);

@@ -31,7 +31,7 @@ fn a_removed_directory_stops_the_node() {
     let site = Site::new();
     let (mut node, _) = site.founder(&[]);
     node.add(1);
-    fs::remove_dir_all(site.directory(1)).expect("it can be removed");
+    fs::remove_dir_all(site.directory(1)).expect("the directory can be removed");
     node.type_line("p 1000");
     has_stopped_because(node, "the data directory ");
 }
@@ -42,7 +42,7 @@ fn a_node_does_not_write_to_a_directory_that_another_node_now_uses() {
     let site = Site::new();
     let (mut old, _) = site.founder(&[]);
     old.add(100);
-    fs::remove_dir_all(site.directory(1)).expect("it can be removed");
+    fs::remove_dir_all(site.directory(1)).expect("the directory can be removed");
     let (mut new, _) = site.founder(&[]);
     new.add(5);
     old.type_line("p 1000");
@@ -59,11 +59,11 @@ fn a_file_that_cannot_be_created_stops_the_node_without_losing_acknowledged_data
     let (mut node, _) = site.founder(&[]);
     node.add(100);
     let taken = site.directory(1).join("node.raft.tmp");
-    fs::create_dir(&taken).expect("it can be created");
+    fs::create_dir(&taken).expect("the directory can be created");
     node.type_line("p 1000");
     has_stopped_because(node, "cannot create ");
 
-    fs::remove_dir(&taken).expect("it is empty");
+    fs::remove_dir(&taken).expect("the directory is empty");
     let mut node = site.again(1);
     node.joined();
     assert_eq!(node.status()["sum"], json!(102));
@@ -124,7 +124,7 @@ fn the_remains_of_an_interrupted_write_are_removed() {
     node.add(100);
     node.kill();
     let left = site.directory(1).join("node.raft.tmp");
-    fs::write(&left, b"half a fi").expect("it can be written");
+    fs::write(&left, b"half a fi").expect("the file is writable");
     let mut node = site.again(1);
     node.joined();
     assert_eq!(node.status()["sum"], json!(102));
@@ -140,7 +140,7 @@ fn many_connections_do_not_use_up_the_open_files_that_the_disk_needs() {
     node.end_with("stop");
     let mut node = again_under(&site, "ulimit -n 256");
     node.joined();
-    let connect = |_| TcpStream::connect(&address).expect("it listens");
+    let connect = |_| TcpStream::connect(&address).expect("the node is listening");
     let crowd: Vec<TcpStream> = (0..256).map(connect).collect();
     node.until_logged("connections are already open");
     node.add(100);

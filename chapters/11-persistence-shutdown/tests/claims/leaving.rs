@@ -50,7 +50,7 @@ async fn a_node_without_any_answer_does_not_report_that_it_has_left() {
     let Err(NotLeft::Unknown(_)) = &left else {
         panic!("{left:?}, while {states:#?}");
     };
-    let why = left.expect_err("as seen").to_string();
+    let why = left.expect_err("leaving has failed").to_string();
     assert!(
         why.contains("Try `quit` again when another member is up"),
         "{why}"
@@ -91,7 +91,7 @@ async fn quit_without_a_majority_is_refused_and_the_node_continues() {
     let Err(NotLeft::NotCommitted(_)) = &left else {
         panic!("{left:?}, while {:#?}", cluster.states().await);
     };
-    let why = left.expect_err("as seen").to_string();
+    let why = left.expect_err("leaving has failed").to_string();
     assert!(why.contains("Try `quit` again"), "{why}");
     assert!(cluster.states().await[&1].peers.contains_key(&1));
 }

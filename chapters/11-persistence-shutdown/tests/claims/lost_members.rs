@@ -99,7 +99,7 @@ fn a_removed_node_that_returns_is_told_that_the_removal_is_final() {
     assert_eq!(
         first.until_sum(15)["peers"]
             .as_object()
-            .expect("a map")
+            .expect("`peers` is a map")
             .len(),
         2
     );
@@ -129,7 +129,7 @@ fn a_node_that_has_left_and_lost_its_directory_cannot_have_its_old_id() {
     let (mut first, address) = site.founder(&[]);
     let mut second = site.joiner(2, &address, &[]);
     second.end_with("quit");
-    fs::remove_dir_all(site.directory(2)).expect("it can be removed");
+    fs::remove_dir_all(site.directory(2)).expect("the directory can be removed");
     let join = format!("1={address}");
     let mut second = site.start(2, &["--id", "2", "--join", &join]);
     let (status, _) = second.ended();
@@ -146,7 +146,7 @@ fn a_node_that_has_left_and_lost_its_directory_cannot_have_its_old_id() {
 /// The member ids, as seen by this node.
 fn members(node: &mut Node) -> Vec<String> {
     let status = node.status();
-    let peers = status["peers"].as_object().expect("a map");
+    let peers = status["peers"].as_object().expect("`peers` is a map");
     peers.keys().cloned().collect()
 }
 
@@ -158,7 +158,7 @@ fn a_replacement_joins_and_the_lost_member_is_removed_in_one_step() {
     let [mut first, second, mut third] = site.three(&[]);
     let address = first.status()["peers"]["1"]
         .as_str()
-        .expect("text")
+        .expect("an address")
         .to_owned();
     third.kill();
     let mut fourth = site.joiner(4, &address, &["--replace", "3"]);
@@ -167,7 +167,7 @@ fn a_replacement_joins_and_the_lost_member_is_removed_in_one_step() {
     fourth.add(100);
     first.until_sum(14 + 16 + 100);
     let (status, _) = site.again(3).ended();
-    assert_eq!(status.code(), Some(1), "it was replaced for good");
+    assert_eq!(status.code(), Some(1), "node 3 was replaced for good");
 }
 
 /// A new machine often has the address of the old one.
@@ -177,8 +177,8 @@ fn a_new_node_at_the_address_of_a_lost_member_replaces_it() {
     let [mut first, mut second, mut third] = site.three(&[]);
     let peers = first.status()["peers"].clone();
     third.kill();
-    let join = format!("1={}", peers["1"].as_str().expect("text"));
-    let listen = peers["3"].as_str().expect("text");
+    let join = format!("1={}", peers["1"].as_str().expect("an address"));
+    let listen = peers["3"].as_str().expect("an address");
     let mut fourth = site.start(4, &["--id", "4", "--join", &join, "--listen", listen]);
     fourth.joined();
     assert_eq!(members(&mut fourth), ["1", "2", "4"]);
@@ -196,7 +196,7 @@ fn a_member_that_is_alive_is_not_replaced() {
     let site = Site::new();
     let [mut first, _second, mut third] = site.three(&[]);
     let address = first.status()["peers"]["1"].clone();
-    let join = format!("1={}", address.as_str().expect("text"));
+    let join = format!("1={}", address.as_str().expect("an address"));
     let mut fourth = site.start(4, &["--id", "4", "--join", &join, "--replace", "3"]);
     fourth.until_logged("node 3 is alive, and only a lost member can be removed");
     third.end_with("stop");

@@ -118,13 +118,16 @@ fn a_node_that_listens_on_all_interfaces_needs_advertise_at_each_move() {
     second.end_with("stop");
 
     // A new address without `--advertise` is refused, and nothing changes.
-    let before = std::fs::read(site.file(2)).expect("it is there");
+    let before = std::fs::read(site.file(2)).expect("the file exists");
     let elsewhere = free_address();
     let everywhere = elsewhere.replace("127.0.0.1", "0.0.0.0");
     let (code, output, errors) = run(site.command(2, &["--listen", &everywhere]), "");
     assert_eq!((code, output.as_str()), (Some(2), ""));
     assert!(errors.contains("with --advertise HOST:PORT"), "{errors}");
-    assert_eq!(std::fs::read(site.file(2)).expect("it is there"), before);
+    assert_eq!(
+        std::fs::read(site.file(2)).expect("the file exists"),
+        before
+    );
 
     // If the node moves to a specific interface, the others use that address instead of the old
     // advertised one.

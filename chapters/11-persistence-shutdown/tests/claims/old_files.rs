@@ -25,8 +25,8 @@ fn stored(id: u64) -> PathBuf {
 
 /// Copies the stored file into the node's directory.
 fn lay_out(site: &Site, id: u64) {
-    fs::create_dir_all(site.directory(id)).expect("it can be created");
-    fs::copy(stored(id), site.file(id)).expect("it can be copied");
+    fs::create_dir_all(site.directory(id)).expect("the directory can be created");
+    fs::copy(stored(id), site.file(id)).expect("the file can be copied");
 }
 
 #[test]
@@ -34,7 +34,7 @@ fn a_file_of_the_first_version_is_read_completely() {
     let site = Site::new();
     for id in [1, 2, 3] {
         lay_out(&site, id);
-        let directory = Directory::open(&site.directory(id)).expect("it can be used");
+        let directory = Directory::open(&site.directory(id)).expect("the directory opens");
         let Ok(Recovered::Disk(disk)) = FileDisk::recover(directory) else {
             panic!("node {id}'s file cannot be read");
         };
@@ -45,16 +45,16 @@ fn a_file_of_the_first_version_is_read_completely() {
             (Some(17), Some(28))
         );
         assert_eq!((log.hard_state().term, log.hard_state().commit), (2, 28));
-        let snapshot = log.snapshot().expect("there is one");
+        let snapshot = log.snapshot().expect("the log has a snapshot");
         assert_eq!(snapshot.conf_state.voters, [1, 2, 3]);
-        let machine = Sum::restore(&snapshot.data).expect("it can be read");
+        let machine = Sum::restore(&snapshot.data).expect("the snapshot is valid");
         let peers: Vec<u64> = machine.peers().keys().copied().collect();
         assert_eq!(
             (snapshot.index, machine.sum(), peers),
             (20, 105, vec![1, 2, 3])
         );
 
-        let contents = decode(&fs::read(stored(id)).expect("it is there")).expect("readable");
+        let contents = decode(&fs::read(stored(id)).expect("the file exists")).expect("valid data");
         let changes = contents.entries.iter().filter_map(|entry| {
             let change = entry.conf_change()?;
             Some((entry.index, change.changes.clone()))
@@ -79,7 +79,10 @@ fn nodes_of_the_first_version_continue_in_this_one() {
     let mut others = [2, 3].map(|id| site.start(id, &["--listen", "127.0.0.1:0", "--join", &join]));
     first.joined();
     let status = first.until_sum(SUM);
-    assert_eq!(status["peers"].as_object().expect("a map").len(), 3);
+    assert_eq!(
+        status["peers"].as_object().expect("`peers` is a map").len(),
+        3
+    );
     others[1].joined();
     others[1].add(1);
     others[0].until_sum(SUM + 1);

@@ -63,7 +63,10 @@ fn a_node_that_quits_is_not_a_member_and_rejoins_at_its_next_start() {
     third.end_with("stop");
     let mut third = site.again(3);
     let found = third.line();
-    assert!(found.contains(", of cluster "), "it has come back: {found}");
+    assert!(
+        found.contains(", of cluster "),
+        "node 3 is a member again: {found}"
+    );
 }
 
 #[test]
@@ -73,7 +76,7 @@ fn the_leader_can_quit_and_the_others_continue() {
     assert_eq!(
         nodes[0].status()["leader"],
         json!(1),
-        "nobody had a reason to replace it"
+        "node 1 is still the leader"
     );
     nodes[0].end_with("quit");
     let [_, second, third] = &mut nodes;
@@ -82,7 +85,10 @@ fn the_leader_can_quit_and_the_others_continue() {
     third.end_with("quit");
     second.add(100);
     assert_eq!(
-        second.status()["peers"].as_object().expect("a map").len(),
+        second.status()["peers"]
+            .as_object()
+            .expect("`peers` is a map")
+            .len(),
         1
     );
 }
@@ -129,8 +135,8 @@ fn all_nodes_can_quit_at_the_same_time_and_return_one_by_one() {
             if line.starts_with("stopped the last member") {
                 last = Some(id);
             } else if line.starts_with("error: it is unknown") {
-                // The members that could confirm this may have left too. This is rare, and the node
-                // reports it correctly.
+                // The members that could confirm the removal may have left too. This is rare, and
+                // the node is right to report that the outcome is unknown.
                 node.type_line("stop");
             } else if !line.starts_with("left the cluster") {
                 continue;
@@ -139,7 +145,7 @@ fn all_nodes_can_quit_at_the_same_time_and_return_one_by_one() {
         }
         assert!(node.ended().0.success());
     }
-    let last = last.expect("one member was last");
+    let last = last.expect("one node stopped as the last member");
     let mut back = vec![site.again(last)];
     back[0].joined();
     for id in [1, 2, 3].into_iter().filter(|id| *id != last) {

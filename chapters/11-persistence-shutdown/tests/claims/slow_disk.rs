@@ -29,14 +29,14 @@ struct WriteTime(Mutex<Option<Duration>>, Condvar);
 
 impl WriteTime {
     fn set(&self, write: Option<Duration>) {
-        *self.0.lock().expect("no panic") = write;
+        *self.0.lock().expect("the lock is not poisoned") = write;
         self.1.notify_all();
     }
 
     fn wait(&self) {
-        let write_time = self.0.lock().expect("no panic");
+        let write_time = self.0.lock().expect("the lock is not poisoned");
         let write_time = self.1.wait_while(write_time, |time| time.is_none());
-        let write = *write_time.expect("no panic");
+        let write = *write_time.expect("the lock is not poisoned");
         thread::sleep(write.unwrap_or_default());
     }
 }
@@ -87,9 +87,9 @@ async fn three(root: &TempDir, tick: Duration) -> (Cluster, [Arc<WriteTime>; 3])
             Some(first) => join(first, 1),
         };
         let directory = Directory::open(&root.path().join(id.to_string()));
-        let directory = directory.expect("it can be created");
+        let directory = directory.expect("the directory can be created");
         let disk = SlowDisk {
-            disk: FileDisk::create(directory, about(id), MemoryStorage::new()).expect("it is new"),
+            disk: FileDisk::create(directory, about(id), MemoryStorage::new()).expect("a new file"),
             write_time: Arc::clone(write_time),
         };
         let settings = Settings {
@@ -97,7 +97,7 @@ async fn three(root: &TempDir, tick: Duration) -> (Cluster, [Arc<WriteTime>; 3])
             ..settings(id, startup)
         };
         let node = Server::start::<_, Sum>(settings, disk).await;
-        cluster.nodes.insert(id, node.expect("it starts"));
+        cluster.nodes.insert(id, node.expect("the node starts"));
         cluster.joined(id).await;
     }
     cluster.all_reach(14).await;
@@ -123,9 +123,12 @@ async fn a_leader_whose_disk_hangs_is_replaced_and_does_no_harm_when_it_recovers
     let root = tempfile::tempdir().expect("a temporary directory");
     let (mut cluster, write_times) = three(&root, Duration::from_millis(30)).await;
     let old = cluster.leader(&[1, 2, 3]).await;
-    let write_time = &write_times[usize::try_from(old).expect("small") - 1];
+    let write_time = &write_times[usize::try_from(old).expect("the id is small") - 1];
     write_time.set(None);
-    let hanging = cluster.nodes.remove(&old).expect("it is there");
+    let hanging = cluster
+        .nodes
+        .remove(&old)
+        .expect("the old leader is running");
     let handle = hanging.handle().clone();
     let lost = tokio::spawn(async move { handle.propose(command(1000)).await });
 
@@ -137,11 +140,11 @@ async fn a_leader_whose_disk_hangs_is_replaced_and_does_no_harm_when_it_recovers
     cluster.nodes.insert(old, hanging);
     cluster.add(old, 6).await;
     cluster.all_reach(14 + 5 + 6).await;
-    let lost = lost.await.expect("no panic");
+    let lost = lost.await.expect("the task does not panic");
     assert!(!matches!(lost, Outcome::Applied { .. }), "{lost}");
 }
 
-/// At the tick that the other tests use, these writes would outlast the election timeout.
+/// With the tick length of the other tests, these writes would outlast the election timeout.
 #[tokio::test(flavor = "multi_thread")]
 async fn with_the_suggested_tick_nodes_with_slow_disks_elect_a_leader() {
     let root = tempfile::tempdir().expect("a temporary directory");
@@ -167,7 +170,7 @@ fn a_node_whose_disk_hangs_reports_it() {
     let (mut node, _) = site.founder(&[]);
     let pipe = site.directory(1).join("node.raft.tmp");
     let made = Command::new("mkfifo").arg(&pipe).status();
-    assert!(made.expect("there is a mkfifo").success());
+    assert!(made.expect("mkfifo is installed").success());
     node.type_line("p 1000");
     let disk = site.directory(1);
     node.until_logged(&format!(

@@ -40,21 +40,21 @@ fn about() -> About {
 /// Writes everything to a file, closes it, and reads it back.
 fn through_a_file(path: &Path, storage: MemoryStorage) -> FileDisk {
     storage.set_hard_state(PROMISES);
-    let directory = Directory::open(path).expect("it is not locked");
-    drop(FileDisk::create(directory, about(), storage).expect("it can be written"));
+    let directory = Directory::open(path).expect("the directory is not locked");
+    drop(FileDisk::create(directory, about(), storage).expect("the file is writable"));
     recover(path)
 }
 
 fn recover(path: &Path) -> FileDisk {
-    let directory = Directory::open(path).expect("it is not locked");
-    match FileDisk::recover(directory).expect("it can be read") {
+    let directory = Directory::open(path).expect("the directory is not locked");
+    match FileDisk::recover(directory).expect("the file is readable") {
         Recovered::Disk(disk) => disk,
         Recovered::Nothing(_) => panic!("it was written"),
     }
 }
 
 fn read(storage: &MemoryStorage) -> State {
-    State::read(storage).expect("it answers")
+    State::read(storage).expect("the storage is readable")
 }
 
 #[test]
@@ -73,7 +73,7 @@ fn every_storage_case_has_the_same_result_after_a_restart() {
         assert_eq!(case.operation.run(&mirror), case.outcome, "{}", case.name);
         assert_eq!(read(&mirror), case.after, "{}: after", case.name);
         let snapshot = mirror.snapshot();
-        disk.save().expect("it can be written");
+        disk.save().expect("the file is writable");
         drop(disk);
 
         let again = recover(&path);
@@ -87,29 +87,29 @@ fn every_storage_case_has_the_same_result_after_a_restart() {
 #[test]
 fn a_vote_is_in_the_file_when_the_write_returns() {
     let site = tempfile::tempdir().expect("a temporary directory");
-    let directory = Directory::open(site.path()).expect("it is not locked");
+    let directory = Directory::open(site.path()).expect("the directory is not locked");
     let disk = FileDisk::create(directory, about(), MemoryStorage::new());
-    let mut disk = disk.expect("it can be written");
+    let mut disk = disk.expect("the file is writable");
     let config = Config {
         pre_vote: false,
         ..Config::new(3)
     };
     let mut node = RawNode::new(&config, disk.storage()).expect("an empty storage");
     node.bootstrap([(1, ""), (2, ""), (3, "")])
-        .expect("nothing is there");
+        .expect("the storage is empty");
     while node.has_ready() {
-        let ready = node.ready().expect("there is one");
-        disk.write(&ready.append).expect("it can be written");
+        let ready = node.ready().expect("the node has a Ready");
+        disk.write(&ready.append).expect("the file is writable");
         for change in ready.apply.entries.iter().filter_map(|it| it.conf_change()) {
-            node.apply_conf_change(change).expect("a new voter");
+            node.apply_conf_change(change).expect("the change is valid");
         }
-        node.advance(ready).expect("its own");
+        node.advance(ready).expect("the Ready is from this node");
     }
     // The node votes for itself, and is killed before it has sent a request.
-    node.campaign().expect("it is a voter");
-    let ready = node.ready().expect("there is one");
-    assert!(ready.append.entries.is_empty(), "a vote and nothing else");
-    disk.write(&ready.append).expect("it can be written");
+    node.campaign().expect("the node is a voter");
+    let ready = node.ready().expect("the node has a Ready");
+    assert!(ready.append.entries.is_empty(), "only the vote is written");
+    disk.write(&ready.append).expect("the file is writable");
     drop((node, disk));
 
     let promises = recover(site.path()).mirror().hard_state();
@@ -119,9 +119,9 @@ fn a_vote_is_in_the_file_when_the_write_returns() {
 #[test]
 fn a_snapshot_from_the_leader_is_in_the_file_when_the_write_returns() {
     let site = tempfile::tempdir().expect("a temporary directory");
-    let directory = Directory::open(site.path()).expect("it is not locked");
+    let directory = Directory::open(site.path()).expect("the directory is not locked");
     let disk = FileDisk::create(directory, about(), MemoryStorage::new());
-    let mut disk = disk.expect("it can be written");
+    let mut disk = disk.expect("the file is writable");
     let mut node = RawNode::new(&Config::new(3), disk.storage()).expect("an empty storage");
     let snapshot = Snapshot {
         index: 7,
@@ -137,10 +137,10 @@ fn a_snapshot_from_the_leader_is_in_the_file_when_the_write_returns() {
             snapshot: Box::new(snapshot.clone()),
         },
     };
-    node.step(message).expect("its leader's");
-    let ready = node.ready().expect("there is one");
-    assert!(ready.append.messages().count() > 0, "it acknowledges");
-    disk.write(&ready.append).expect("it can be written");
+    node.step(message).expect("the leader's message is valid");
+    let ready = node.ready().expect("the node has a Ready");
+    assert!(ready.append.messages().count() > 0, "the node responds");
+    disk.write(&ready.append).expect("the file is writable");
     drop((node, disk));
 
     assert_eq!(recover(site.path()).mirror().snapshot(), Ok(snapshot));
@@ -152,9 +152,9 @@ fn a_snapshot_from_the_leader_is_in_the_file_when_the_write_returns() {
 #[test]
 fn a_concurrent_change_does_not_store_an_incomplete_write_of_the_loop() {
     let site = tempfile::tempdir().expect("a temporary directory");
-    let directory = Directory::open(site.path()).expect("it is not locked");
+    let directory = Directory::open(site.path()).expect("the directory is not locked");
     let disk = FileDisk::create(directory, about(), MemoryStorage::new());
-    let disk = disk.expect("it can be written");
+    let disk = disk.expect("the file is writable");
     let mirror = disk.mirror();
     let is_untouched = || mirror.last_index() == Ok(0) && mirror.hard_state().term == 0;
     let mut loop_of_the_node = None;
@@ -167,13 +167,13 @@ fn a_concurrent_change_does_not_store_an_incomplete_write_of_the_loop() {
         // Without the lock, the loop would write almost immediately, so a short wait is enough.
         let began = Instant::now();
         while began.elapsed() < Duration::from_millis(100) {
-            assert!(is_untouched(), "the loop writes while the file is written");
+            assert!(is_untouched(), "the loop must wait for the other write");
             thread::yield_now();
         }
     });
-    noted.expect("it can be written");
-    let written = loop_of_the_node.expect("it was started").join();
-    written.expect("no panic");
+    noted.expect("the file is writable");
+    let written = loop_of_the_node.expect("the thread was started").join();
+    written.expect("the thread does not panic");
     assert!(!is_untouched());
 }
 
@@ -196,7 +196,7 @@ fn follow_a_leader(mut disk: FileDisk) {
             entries: vec![entry].into(),
         },
     };
-    node.step(message).expect("its leader's");
-    let ready = node.ready().expect("there is one");
-    disk.write(&ready.append).expect("it can be written");
+    node.step(message).expect("the leader's message is valid");
+    let ready = node.ready().expect("the node has a Ready");
+    disk.write(&ready.append).expect("the file is writable");
 }

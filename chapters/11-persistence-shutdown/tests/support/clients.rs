@@ -64,7 +64,7 @@ pub(crate) struct Clients {
 
 impl Clients {
     pub(crate) fn tally(&self) -> MutexGuard<'_, Tally> {
-        self.tally.lock().expect("no panic")
+        self.tally.lock().expect("the lock is not poisoned")
     }
 
     fn change(&self, change: impl FnOnce(&mut Tally)) {
@@ -93,7 +93,7 @@ impl Clients {
         let waited = self
             .changed
             .wait_timeout_while(self.tally(), DEADLINE, too_few);
-        !waited.expect("no panic").1.timed_out()
+        !waited.expect("the lock is not poisoned").1.timed_out()
     }
 
     /// Waits until the limit allows another proposal, and returns the number to propose. Returns
@@ -104,7 +104,7 @@ impl Clients {
             enough && !tally.dismissed.contains(&node)
         };
         let tally = self.changed.wait_while(self.tally(), must_wait);
-        let mut tally = tally.expect("no panic");
+        let mut tally = tally.expect("the lock is not poisoned");
         if tally.dismissed.contains(&node) {
             return None;
         }
@@ -143,7 +143,7 @@ impl Tally {
         self.waiting_for_answers -= 1;
         let applied = answer.and_then(|answer| answer.strip_prefix("applied at index "));
         if let Some(place) = applied {
-            let (index, _) = place.split_once(',').expect("the sum follows");
+            let (index, _) = place.split_once(',').expect("a comma follows the index");
             let index = index.parse().expect("an index");
             assert_eq!(self.applied.insert(number, index), None);
         } else if answer.is_some_and(|answer| answer.starts_with("not committed: ")) {

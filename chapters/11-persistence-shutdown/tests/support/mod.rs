@@ -89,7 +89,7 @@ impl Site {
                 return (node, listen);
             }
         }
-        panic!("no address can be listened on");
+        panic!("found no free address to listen on");
     }
 
     /// Starts a node that joins through node 1 at the address `member`.
@@ -105,7 +105,7 @@ impl Site {
                 return node;
             }
         }
-        panic!("no address can be listened on");
+        panic!("found no free address to listen on");
     }
 
     /// Starts three nodes, and waits until they have joined and proposed their numbers.
@@ -148,9 +148,9 @@ pub(crate) fn free_address() -> String {
         });
         ours.expect("a block of ports that no other test program has")
     });
-    let mut ports = OURS.1.lock().expect("nobody panics here");
+    let mut ports = OURS.1.lock().expect("the lock is not poisoned");
     let port = ports.find(|port| listen(*port).is_some());
-    format!("127.0.0.1:{}", port.expect("a port that is left"))
+    format!("127.0.0.1:{}", port.expect("the block has a free port"))
 }
 
 fn listen(port: u16) -> Option<TcpListener> {

@@ -28,16 +28,16 @@ fn check(directory: &Path) -> (Option<i32>, String, String) {
 
 fn contents(directory: &Path) -> Vec<(String, Vec<u8>)> {
     let read = |name: String| {
-        let bytes = fs::read(directory.join(&name)).expect("it is there");
+        let bytes = fs::read(directory.join(&name)).expect("the file exists");
         (name, bytes)
     };
     files(directory).into_iter().map(read).collect()
 }
 
 fn change(file: &Path, at: usize) {
-    let mut bytes = fs::read(file).expect("it is there");
+    let mut bytes = fs::read(file).expect("the file exists");
     bytes[at] ^= 1;
-    fs::write(file, bytes).expect("it can be written");
+    fs::write(file, bytes).expect("the file can be written");
 }
 
 fn assert_has(text: &str, parts: &[&str]) {
@@ -91,23 +91,23 @@ fn tear(directory: &Path) {
         segment_bytes: 16 << 10,
         ..WalSettings::default()
     };
-    let directory = RealDirectory::open(directory).expect("it is there");
-    let mut log = Wal::open(directory.clone(), settings).expect("it is intact");
+    let directory = RealDirectory::open(directory).expect("the directory exists");
+    let mut log = Wal::open(directory.clone(), settings).expect("the log is intact");
     let next = log.reader().last_index() + 1;
     let entries = (next..next + 100).map(|index| Entry {
         term: 9,
         index,
-        payload: import::command(&1_u64).expect("it is small"),
+        payload: import::command(&1_u64).expect("the command is small"),
     });
     log.append(&entries.collect::<Vec<_>>())
-        .expect("they follow");
+        .expect("the entries follow the log");
     log.sync().expect("the disk works");
-    let report = wal::inspect(&directory).expect("it can be read");
-    let last = report.segments.last().expect("there are some");
-    let mut bytes = fs::read(&last.file).expect("it is there");
-    let end = usize::try_from(last.used).expect("it is small");
+    let report = wal::inspect(&directory).expect("the log can be read");
+    let last = report.segments.last().expect("the log has segments");
+    let mut bytes = fs::read(&last.file).expect("the file exists");
+    let end = usize::try_from(last.used).expect("the segment is small");
     bytes[end - 1024..end].fill(0);
-    fs::write(&last.file, bytes).expect("it can be written");
+    fs::write(&last.file, bytes).expect("the file can be written");
 }
 
 #[test]
@@ -162,7 +162,7 @@ fn a_damaged_member_is_replaced_as_the_advice_says() {
     let advice = output
         .lines()
         .find_map(|line| line.strip_prefix("  --data-dir NEW_DIR "));
-    let advice: Vec<&str> = advice.expect("an advice").split(' ').collect();
+    let advice: Vec<&str> = advice.expect("--check gives advice").split(' ').collect();
     let mut fourth = site.start(4, &advice);
     fourth.joined();
     fourth.until_sum(5);
@@ -178,9 +178,9 @@ fn other_damage_is_found_too() {
     let logs = alone(&site);
     let copy = |id: u64| {
         let (from, to) = (site.directory(1), site.directory(id));
-        fs::create_dir(&to).expect("it is new");
+        fs::create_dir(&to).expect("the directory is new");
         for name in files(&from) {
-            fs::copy(from.join(&name), to.join(&name)).expect("it can be copied");
+            fs::copy(from.join(&name), to.join(&name)).expect("the file can be copied");
         }
         to
     };
@@ -192,16 +192,16 @@ fn other_damage_is_found_too() {
         &output,
         &["/vote, byte 0: the data is damaged", "propose 820 "],
     );
-    fs::remove_file(vote.join("vote")).expect("it is there");
+    fs::remove_file(vote.join("vote")).expect("the file exists");
     let (code, output, _) = check(&vote);
     assert_eq!(code, Some(1));
     assert_has(&output, &["the file `vote` is missing"]);
 
     assert_eq!(logs.len(), 2);
     let log = copy(3);
-    fs::remove_file(log.join(&logs[1])).expect("it is there");
+    fs::remove_file(log.join(&logs[1])).expect("the file exists");
     assert_eq!(check(&log).0, Some(1));
-    fs::remove_file(log.join(&logs[0])).expect("it is there");
+    fs::remove_file(log.join(&logs[0])).expect("the file exists");
     let (code, output, _) = check(&log);
     assert_eq!(code, Some(1));
     assert_has(&output, &["the files of the log are missing"]);
@@ -213,12 +213,12 @@ fn a_mistake_in_a_file_that_people_edit_is_no_damage_to_the_node() {
     alone(&site);
     for name in ["peers.txt", "options.json"] {
         let file = site.directory(1).join(name);
-        fs::write(&file, "1 127.0.0.1:4001").expect("it can be written");
+        fs::write(&file, "1 127.0.0.1:4001").expect("the file can be written");
         let (code, output, _) = check(&site.directory(1));
         assert_eq!(code, Some(1));
         assert_has(&output, &[name, "Correct the file or delete it"]);
         assert!(!output.contains("What to do"), "{output}");
-        fs::remove_file(file).expect("it is there");
+        fs::remove_file(file).expect("the file exists");
     }
     assert_eq!(check(&site.directory(1)).0, Some(0));
     assert_eq!(add(&mut site.start(1, &[]), 1), 821);
@@ -236,7 +236,7 @@ fn a_directory_without_a_stopped_node_is_refused() {
     };
     refused(1, "cannot check ");
     assert!(!site.directory(1).exists());
-    fs::create_dir(site.directory(2)).expect("it is new");
+    fs::create_dir(site.directory(2)).expect("the directory is new");
     refused(2, "contains no node");
     let mut node = site.start(3, &["--bootstrap"]);
     node.joined();

@@ -31,7 +31,7 @@ fn the_help_names_every_flag_of_chapter_11_and_the_new_ones() {
 fn a_wrong_command_line_is_explained_with_exit_code_2_and_creates_nothing() {
     let site = Site::new();
     let directory = site.directory(1);
-    let directory = directory.to_str().expect("text");
+    let directory = directory.to_str().expect("the path is UTF-8");
     for (arguments, why) in [
         (&[][..], "--data-dir"),
         (

@@ -115,12 +115,12 @@ fn old_cluster(site: &Site) -> (u128, u64) {
 }
 
 fn old_log(directory: &Path) -> (u64, u64) {
-    let directory = OldDirectory::open(directory).expect("it can be used");
+    let directory = OldDirectory::open(directory).expect("the directory can be opened");
     let Ok(Recovered::Disk(disk)) = FileDisk::recover(directory) else {
-        panic!("there is a node");
+        panic!("the directory must contain a node");
     };
     let log = disk.mirror();
-    (log.hard_state().commit, log.last_index().expect("memory"))
+    (log.hard_state().commit, log.last_index().expect("no I/O"))
 }
 
 #[test]
@@ -131,8 +131,8 @@ fn a_cluster_of_chapter_11_continues_with_all_its_commands_and_members() {
     assert!(logs[2].1 < logs[1].1, "node 3 is behind: {logs:?}");
     let peers: Vec<Value> = [1, 2, 3]
         .map(|id| {
-            let old = fs::read(site.directory(id).join(OLD)).expect("it is there");
-            let old = decode(&old).expect("it is intact");
+            let old = fs::read(site.directory(id).join(OLD)).expect("the old file exists");
+            let old = decode(&old).expect("the old file is intact");
             json!(old.about.listen.to_string())
         })
         .into();
@@ -153,7 +153,7 @@ fn a_cluster_of_chapter_11_continues_with_all_its_commands_and_members() {
         "{sum} became {now}"
     );
     for node in &mut nodes {
-        let now = u64::try_from(now).expect("it is small");
+        let now = u64::try_from(now).expect("the sum is small");
         let status = node.until_sum(now);
         let expected = json!({"1": peers[0], "2": peers[1], "3": peers[2]});
         assert_eq!(status["peers"], expected);
@@ -179,7 +179,7 @@ fn a_cluster_of_chapter_11_continues_with_all_its_commands_and_members() {
 fn stored(id: u64) -> Vec<u8> {
     let data = "../11-persistence-shutdown/tests/data/version-1";
     let data: PathBuf = Path::new(env!("CARGO_MANIFEST_DIR")).join(data);
-    fs::read(data.join(format!("node-{id}.raft"))).expect("it is there")
+    fs::read(data.join(format!("node-{id}.raft"))).expect("the old file exists")
 }
 
 #[test]
@@ -188,11 +188,11 @@ fn nodes_of_the_first_version_continue() {
     // Several test programs may run at the same time, and their nodes must not talk to each other.
     let cluster = Some(ClusterId::random());
     for id in [1, 2, 3] {
-        let mut contents = decode(&stored(id)).expect("it is intact");
+        let mut contents = decode(&stored(id)).expect("the old file is intact");
         contents.about.cluster = cluster;
         let bytes = encode(&contents).expect("the size is unchanged");
-        fs::create_dir_all(site.directory(id)).expect("it can be created");
-        fs::write(site.directory(id).join(OLD), bytes).expect("it can be written");
+        fs::create_dir_all(site.directory(id)).expect("the directory can be created");
+        fs::write(site.directory(id).join(OLD), bytes).expect("the file can be written");
     }
     // The nodes' old ports may be in use by now.
     let mut first = site.start(1, &["--listen", "127.0.0.1:0"]);
@@ -214,14 +214,14 @@ type Converted = (
 );
 
 fn contents(directory: &SimulatedDirectory) -> Converted {
-    let stable = StableFile::inspect(directory).expect("it is intact");
-    let log = Wal::open(directory.clone(), WalSettings::default()).expect("it is intact");
+    let stable = StableFile::inspect(directory).expect("the `vote` file is intact");
+    let log = Wal::open(directory.clone(), WalSettings::default()).expect("the log is intact");
     let reader = log.reader();
     let range = reader.before_first().index + 1..reader.last_index() + 1;
-    let entries = reader.entries(range, u64::MAX).expect("it is intact");
+    let entries = reader.entries(range, u64::MAX).expect("the log is intact");
     let entries = entries.expect("the range is there").into_iter();
     let snapshot = SnapshotFiles::new(directory.clone()).newest();
-    let snapshot = snapshot.expect("it is intact");
+    let snapshot = snapshot.expect("the snapshot is intact");
     (
         stable,
         entries.map(|entry| (entry.index, entry)).collect(),
@@ -236,8 +236,8 @@ fn a_crash_at_any_step_of_the_conversion_loses_nothing() {
     let whole = SimulatedDirectory::new();
     old(&whole);
     convert(&whole)
-        .expect("it is intact")
-        .expect("it was converted");
+        .expect("the old file is intact")
+        .expect("the node was converted");
     let (steps, expected) = (whole.operations(), contents(&whole));
     assert!(
         expected.0.is_some() && expected.1.len() == 8 && steps > 20,
@@ -275,7 +275,7 @@ fn a_crash_at_any_step_of_the_conversion_loses_nothing() {
 fn a_node_without_a_log_keeps_its_identity_and_asks_the_same_members() {
     for cluster in [None, Some(ClusterId(9))] {
         let member: Address = "127.0.0.1:4001".parse().expect("an address");
-        let mut contents = decode(&stored(2)).expect("it is intact");
+        let mut contents = decode(&stored(2)).expect("the old file is intact");
         contents.about.cluster = cluster;
         contents.about.seeds = [(1, member.clone())].into();
         let incarnation = contents.about.incarnation.0;
@@ -287,13 +287,13 @@ fn a_node_without_a_log_keeps_its_identity_and_asks_the_same_members() {
             entries: Vec::new(),
         });
         let directory = SimulatedDirectory::new();
-        directory.write(OLD, bytes.expect("it is small"));
-        convert(&directory).expect("it is intact");
-        let options = Options::load(&directory).expect("it can be read");
-        let options = options.expect("it was written");
+        directory.write(OLD, bytes.expect("the contents are small"));
+        convert(&directory).expect("the old file is intact");
+        let options = Options::load(&directory).expect("the options can be read");
+        let options = options.expect("the options were written");
         assert_eq!((options.id, options.bootstrap), (Some(2), false));
         assert_eq!(options.join, [(1, member)].into());
-        let stable = StableFile::inspect(&directory).expect("it is intact");
+        let stable = StableFile::inspect(&directory).expect("the `vote` file is intact");
         let identity = stable.map(|stable| stable.identity);
         let expected = cluster.map(|cluster| Identity {
             cluster: cluster.0,
@@ -310,15 +310,15 @@ fn a_damaged_file_and_a_second_node_are_refused_and_nothing_is_changed() {
     let mut damaged = stored(1);
     damaged[100] ^= 1;
     directory.write(OLD, damaged);
-    let why = convert(&directory).expect_err("it is damaged");
+    let why = convert(&directory).expect_err("the old file is damaged");
     assert!(why.contains("node.raft: it is damaged"), "{why}");
     assert_eq!(directory.operations(), 0);
 
     directory.write(OLD, stored(1));
-    convert(&directory).expect("it is intact");
+    convert(&directory).expect("the old file is intact");
     let before = directory.operations();
     directory.write(OLD, stored(2));
-    let why = convert(&directory).expect_err("there is node 1");
+    let why = convert(&directory).expect_err("the directory already contains node 1");
     assert!(why.contains("also contains another node"), "{why}");
     assert_eq!(directory.operations(), before);
 }

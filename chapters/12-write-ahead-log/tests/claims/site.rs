@@ -63,10 +63,10 @@ pub(crate) fn add(node: &mut Node, number: u64) -> u128 {
 
 /// The names of the files in a directory.
 pub(crate) fn files(directory: &Path) -> Vec<String> {
-    let entries = std::fs::read_dir(directory).expect("it is there");
-    let names = entries.map(|entry| entry.expect("it can be read").file_name());
+    let entries = std::fs::read_dir(directory).expect("the directory exists");
+    let names = entries.map(|entry| entry.expect("a readable entry").file_name());
     let mut names: Vec<String> = names
-        .map(|name| name.into_string().expect("text"))
+        .map(|name| name.into_string().expect("the name is UTF-8"))
         .collect();
     names.sort();
     names

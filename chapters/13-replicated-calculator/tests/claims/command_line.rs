@@ -7,7 +7,7 @@ use crate::nodes::{Cluster, Process, end_of, until};
 const ANY: [&str; 2] = ["--http", "127.0.0.1:0"];
 
 fn text(path: &Path) -> &str {
-    path.to_str().expect("text")
+    path.to_str().expect("the path is UTF-8")
 }
 
 #[tokio::test]
@@ -48,12 +48,12 @@ async fn a_signal_stops_a_node_cleanly() {
     let root = tempfile::tempdir().expect("a temporary directory");
     for signal in ["-INT", "-TERM"] {
         let mut node = Process::start(root.path(), &ANY).await;
-        let process = node.child.id().expect("it runs").to_string();
+        let process = node.child.id().expect("the process is running").to_string();
         let sent = std::process::Command::new("kill")
             .args([signal, &process])
             .status();
         assert!(sent.expect("there is a kill command").success());
-        let status = node.child.wait().await.expect("it can be awaited");
+        let status = node.child.wait().await.expect("the process can be awaited");
         assert_eq!(status.code(), Some(0), "{signal}");
     }
 }

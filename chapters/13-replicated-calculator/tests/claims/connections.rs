@@ -20,7 +20,10 @@ const LONG: Duration = Duration::from_secs(600);
 /// dropped, and the server's task.
 async fn start(limits: Limits) -> (String, oneshot::Sender<()>, tokio::task::JoinHandle<()>) {
     let listener = TcpListener::bind("127.0.0.1:0").await.expect("a free port");
-    let http = listener.local_addr().expect("it listens").to_string();
+    let http = listener
+        .local_addr()
+        .expect("the server listens")
+        .to_string();
     let routes = Router::new().route("/", get(async || "hello"));
     let (end, ended) = oneshot::channel();
     let ended = async { ended.await.unwrap_or_default() };
@@ -32,7 +35,7 @@ async fn start(limits: Limits) -> (String, oneshot::Sender<()>, tokio::task::Joi
 }
 
 async fn connect(http: &str, bytes: &[u8]) -> TcpStream {
-    let mut stream = TcpStream::connect(http).await.expect("it listens");
+    let mut stream = TcpStream::connect(http).await.expect("the server listens");
     stream.write_all(bytes).await.expect("the node reads");
     stream
 }
@@ -91,5 +94,5 @@ async fn the_end_does_not_wait_for_idle_clients() {
     assert_eq!(&answer, b"HTTP/1.1 200");
     drop(end);
     let ended = timeout(DEADLINE, serving).await;
-    ended.expect("it ends in time").expect("no panic");
+    ended.expect("the server stops in time").expect("no panic");
 }

@@ -22,8 +22,8 @@ impl Demo {
         let place = tempfile::tempdir().expect("a temporary directory");
         let mut command = program(&["--demo", "--restart-after", "100"]);
         let command = command.env("TMPDIR", place.path()).env("TMP", place.path());
-        let mut child = command.spawn().expect("it starts");
-        let output = child.stdout.take().expect("it is piped");
+        let mut child = command.spawn().expect("the program starts");
+        let output = child.stdout.take().expect("stdout is piped");
         let mut demo = Demo {
             child,
             lines: BufReader::new(output).lines(),
@@ -44,17 +44,20 @@ impl Demo {
     /// Waits until the demo and its nodes have exited. They share standard error, which closes when
     /// the last of them exits.
     async fn wait_for_end_of_all(&mut self) {
-        let errors = self.child.stderr.as_mut().expect("it is piped");
+        let errors = self.child.stderr.as_mut().expect("stderr is piped");
         let mut text = String::new();
         let ended = timeout(DEADLINE, errors.read_to_string(&mut text)).await;
-        assert!(ended.is_ok(), "not all have ended; errors: {text:?}");
+        assert!(
+            ended.is_ok(),
+            "a process is still running; stderr: {text:?}"
+        );
     }
 
     /// Returns the next non-empty line.
     async fn line(&mut self) -> String {
         loop {
             let line = timeout(DEADLINE, self.lines.next_line()).await;
-            let line = line.expect("a line in time").expect("it can be read");
+            let line = line.expect("a line in time").expect("stdout can be read");
             let line = line.expect("the demonstration goes on");
             if !line.is_empty() {
                 return line;
@@ -96,13 +99,18 @@ async fn a_killed_node_starts_again_and_ctrl_c_ends_all() {
     let again = until("an answer from node 2", async || value(second).await);
     assert_eq!(again.await, "5\n");
 
-    send("-INT", &demo.child.id().expect("it runs").to_string());
+    send(
+        "-INT",
+        &demo.child.id().expect("the process is running").to_string(),
+    );
     let status = timeout(DEADLINE, demo.child.wait()).await;
-    let status = status.expect("it ends in time").expect("it can be awaited");
+    let status = status
+        .expect("the demo exits in time")
+        .expect("the process can be awaited");
     assert_eq!(status.code(), Some(0));
     demo.wait_for_end_of_all().await;
     let left = std::fs::read_dir(demo.place.path())
-        .expect("it is there")
+        .expect("the directory exists")
         .count();
     assert_eq!(left, 0, "the data is removed");
 }
@@ -110,7 +118,7 @@ async fn a_killed_node_starts_again_and_ctrl_c_ends_all() {
 #[tokio::test]
 async fn the_nodes_end_with_a_demonstration_that_is_killed() {
     let mut demo = Demo::start().await;
-    demo.child.kill().await.expect("it can be killed");
+    demo.child.kill().await.expect("the process can be killed");
     demo.wait_for_end_of_all().await;
-    demo.place.close().expect("no process uses it");
+    demo.place.close().expect("no process uses the directory");
 }

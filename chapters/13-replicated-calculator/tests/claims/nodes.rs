@@ -33,8 +33,10 @@ pub(crate) fn program(arguments: &[&str]) -> Command {
 /// Runs the program to completion, and returns its exit code and what it wrote to standard error.
 pub(crate) async fn end_of(arguments: &[&str]) -> (Option<i32>, String) {
     let output = timeout(DEADLINE, program(arguments).output()).await;
-    let output = output.expect("it ends in time").expect("it starts");
-    let errors = String::from_utf8(output.stderr).expect("text");
+    let output = output
+        .expect("the program exits in time")
+        .expect("the program starts");
+    let errors = String::from_utf8(output.stderr).expect("stderr is UTF-8");
     (output.status.code(), errors)
 }
 
@@ -47,13 +49,17 @@ pub(crate) struct Process {
 impl Process {
     /// Starts a node, and waits until it is ready.
     pub(crate) async fn start(directory: &Path, arguments: &[&str]) -> Process {
-        let directory = directory.to_str().expect("text");
+        let directory = directory.to_str().expect("the path is UTF-8");
         let mut command = program(&[&["--data-dir", directory], arguments].concat());
-        let mut child = command.stderr(Stdio::inherit()).spawn().expect("it starts");
-        let mut output = BufReader::new(child.stdout.take().expect("it is piped"));
+        let mut child = command
+            .stderr(Stdio::inherit())
+            .spawn()
+            .expect("the program starts");
+        let mut output = BufReader::new(child.stdout.take().expect("stdout is piped"));
         let mut line = String::new();
         let read = timeout(DEADLINE, output.read_line(&mut line)).await;
-        read.expect("it is ready in time").expect("it can be read");
+        read.expect("the node is ready in time")
+            .expect("stdout can be read");
         let mut words = line.split_whitespace();
         let http = words.find_map(|word| word.strip_prefix("http://"));
         let http = http.unwrap_or_else(|| panic!("no address in {line:?}"));
@@ -65,7 +71,7 @@ impl Process {
 
     /// Kills the node, as `kill -9` does.
     pub(crate) async fn kill(&mut self) {
-        self.child.kill().await.expect("it can be killed");
+        self.child.kill().await.expect("the process can be killed");
     }
 
     pub(crate) async fn get(&self, path: &str) -> Answer {

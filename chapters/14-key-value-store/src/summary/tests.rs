@@ -32,11 +32,11 @@ fn put(store: &mut Store, key: Bytes, value: &'static str, lease: LeaseId) {
 async fn settle(store: &mut Store) {
     let revision = store.revision();
     apply(store, Command::Compact(revision));
-    store.save(b"").expect("it is in memory");
+    store.save(b"").expect("the store is in memory");
     let mut freed = store.reader().freed();
     let freed = freed.wait_for(|freed| *freed >= revision).await;
     freed.expect("the store is open");
-    store.commit().expect("it is in memory");
+    store.commit().expect("the store is in memory");
 }
 
 /// A store whose keys were all written twice, the second time with the lease 7.
@@ -54,9 +54,9 @@ async fn filled() -> Store {
 
 fn blocks(store: &Store) -> u64 {
     let txn = store.state().saved.file.database.begin_read();
-    let table = txn.expect("it is in memory").open_table(SUMMARIES);
-    let length = table.expect("it was written").len();
-    length.expect("it is in memory")
+    let table = txn.expect("the store is in memory").open_table(SUMMARIES);
+    let length = table.expect("the table exists").len();
+    length.expect("the store is in memory")
 }
 
 /// Overwrites every key. Returns the events, and the number of old values that the puts have read.
@@ -65,12 +65,16 @@ fn overwrite(store: &mut Store) -> (Vec<Event>, usize) {
     for number in 0..KEYS {
         put(store, key(number), "new", 0);
     }
-    store.commit().expect("it is in memory");
+    store.commit().expect("the store is in memory");
     let bare = store.reader().bare_events(from, usize::MAX);
-    let bare = bare.expect("it is in memory").expect("it is recent");
+    let bare = bare
+        .expect("the store is in memory")
+        .expect("the revision is recent");
     assert_eq!(bare.len(), KEYS);
     let changes = store.reader().events(from, usize::MAX);
-    let changes = changes.expect("it is in memory").expect("it is recent");
+    let changes = changes
+        .expect("the store is in memory")
+        .expect("the revision is recent");
     let events = changes.iter().flat_map(|changes| changes.events.clone());
     let read = bare.iter().filter(|it| !it.events[0].lacks_previous());
     (events.collect(), read.count())
@@ -86,18 +90,18 @@ async fn a_put_does_not_read_the_old_value_but_watchers_get_it() {
         let previous = event.prev_kv.expect("the key existed");
         assert_eq!((&previous.value[..], previous.lease), (&b"old"[..], 7));
     }
-    let lease = store.next.lease(7).expect("it is in memory");
-    assert!(lease.expect("it was granted").keys.is_empty());
+    let lease = store.next.lease(7).expect("the store is in memory");
+    assert!(lease.expect("the lease exists").keys.is_empty());
 }
 
 #[tokio::test]
 async fn a_file_without_summaries_gives_the_same_events() {
     let mut earlier = filled().await;
     let file = earlier.state().saved.file.clone();
-    let txn = file.begin_write().expect("it is in memory");
-    assert!(txn.delete_table(SUMMARIES).expect("it is in memory"));
-    txn.commit().expect("it is in memory");
-    earlier.save(b"").expect("it is in memory");
+    let txn = file.begin_write().expect("the store is in memory");
+    assert!(txn.delete_table(SUMMARIES).expect("the store is in memory"));
+    txn.commit().expect("the store is in memory");
+    earlier.save(b"").expect("the store is in memory");
     let (events, read) = overwrite(&mut earlier);
     assert_eq!(read, KEYS);
     assert_eq!(events, overwrite(&mut filled().await).0);
@@ -107,10 +111,10 @@ async fn a_file_without_summaries_gives_the_same_events() {
 async fn a_restored_snapshot_has_summaries() {
     let mut store = filled().await;
     let mut snapshot = Vec::new();
-    let image = raft_node::Machine::image(&store).expect("it is in memory");
-    image(&mut snapshot).expect("it is in memory");
+    let image = raft_node::Machine::image(&store).expect("the store is in memory");
+    image(&mut snapshot).expect("the store is in memory");
     let restored = Store::in_memory().restore_over(&mut &snapshot[..]);
-    let (events, read) = overwrite(&mut restored.expect("it is complete"));
+    let (events, read) = overwrite(&mut restored.expect("the snapshot is complete"));
     assert_eq!(read, 0);
     assert_eq!(events, overwrite(&mut store).0);
 }

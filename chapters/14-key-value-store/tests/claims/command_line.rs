@@ -10,16 +10,16 @@ fn run(arguments: &[&str], input: &str) -> Output {
         .stdout(Stdio::piped())
         .stderr(Stdio::piped())
         .spawn()
-        .expect("it starts");
-    let mut stdin = program.stdin.take().expect("it is a pipe");
+        .expect("the program starts");
+    let mut stdin = program.stdin.take().expect("stdin is a pipe");
     // The program may exit without reading its input.
     let _ = stdin.write_all(input.as_bytes());
     drop(stdin);
-    program.wait_with_output().expect("it ends")
+    program.wait_with_output().expect("the program exits")
 }
 
 fn text(bytes: &[u8]) -> &str {
-    std::str::from_utf8(bytes).expect("it is text")
+    std::str::from_utf8(bytes).expect("the output is UTF-8")
 }
 
 #[test]
@@ -41,7 +41,7 @@ fn without_a_file_it_shows_what_a_store_can_do() {
 fn a_file_keeps_what_was_written() {
     let directory = tempfile::tempdir().expect("a temporary directory");
     let file = directory.path().join("example.redb");
-    let file = file.to_str().expect("it is text");
+    let file = file.to_str().expect("the path is UTF-8");
     let output = run(
         &[file],
         "put greeting hello world\nput other 1\ndel other\n",
@@ -61,7 +61,7 @@ fn a_file_keeps_what_was_written() {
 fn the_end_of_a_lease_deletes_its_keys() {
     let directory = tempfile::tempdir().expect("a temporary directory");
     let file = directory.path().join("example.redb");
-    let file = file.to_str().expect("it is text");
+    let file = file.to_str().expect("the path is UTF-8");
     let output = run(
         &[file],
         "grant 7 60\nput a 1 --lease 7\nput b 2\nrevoke 7\nget",
@@ -75,7 +75,7 @@ fn the_end_of_a_lease_deletes_its_keys() {
 fn a_wrong_command_is_explained_and_the_others_run() {
     let directory = tempfile::tempdir().expect("a temporary directory");
     let file = directory.path().join("example.redb");
-    let file = file.to_str().expect("it is text");
+    let file = file.to_str().expect("the path is UTF-8");
     for (line, why) in [
         ("put a", "put needs a key and a value"),
         ("swim", "there is no command `swim`"),
@@ -96,7 +96,7 @@ fn a_wrong_command_is_explained_and_the_others_run() {
 #[test]
 fn exit_codes_tell_what_was_wrong() {
     let directory = tempfile::tempdir().expect("a temporary directory");
-    let path = directory.path().to_str().expect("it is text");
+    let path = directory.path().to_str().expect("the path is UTF-8");
     let output = run(&[path], "");
     assert_eq!(output.status.code(), Some(1));
     assert!(text(&output.stderr).contains(path), "{output:?}");
@@ -113,9 +113,9 @@ fn a_closed_pipe_is_no_error() {
         .stdout(Stdio::piped())
         .stderr(Stdio::piped())
         .spawn()
-        .expect("it starts");
+        .expect("the program starts");
     drop(program.stdout.take());
-    let output = program.wait_with_output().expect("it ends");
+    let output = program.wait_with_output().expect("the program exits");
     assert_eq!(output.status.code(), Some(0), "{output:?}");
     assert_eq!(text(&output.stderr), "");
 }

@@ -26,27 +26,27 @@ fn count(store: &Store) -> i64 {
         count_only: true,
         ..Range::default()
     };
-    let view = store.reader().view().expect("it reads");
-    let found = view.range(&range).expect("it reads");
+    let view = store.reader().view().expect("the read succeeds");
+    let found = view.range(&range).expect("the read succeeds");
     found.expect("the request is valid").count
 }
 
 #[test]
 fn a_store_continues_with_its_last_save() {
     let directory = tempfile::tempdir().expect("a temporary directory");
-    let mut store = Store::open(directory.path()).expect("it opens");
+    let mut store = Store::open(directory.path()).expect("the store opens");
     assert_eq!(store.note(), None);
     put(&mut store, "a", "1");
     store.set_extra("name", Some(b"value"));
-    store.save(b"entry 1").expect("it saves");
+    store.save(b"entry 1").expect("the store saves");
     put(&mut store, "b", "2");
     store.set_extra("name", None);
-    store.commit().expect("it commits");
+    store.commit().expect("the store commits");
     assert_eq!(count(&store), 2);
     drop(store);
 
     // Changes since the last save survive only in the Raft log.
-    let store = Store::open(directory.path()).expect("it opens");
+    let store = Store::open(directory.path()).expect("the store opens");
     assert_eq!(store.note().as_deref(), Some(&b"entry 1"[..]));
     assert_eq!((store.revision(), count(&store)), (2, 1));
     assert_eq!(store.extra("name").as_deref(), Some(&b"value"[..]));
@@ -58,23 +58,25 @@ fn a_snapshot_that_was_not_saved_leaves_no_trace() {
     let mut other = Store::in_memory();
     put(&mut other, "a", "1");
     put(&mut other, "b", "1");
-    other.commit().expect("it commits");
+    other.commit().expect("the store commits");
     let mut image = Vec::new();
-    other.image().expect("there is one")(&mut image).expect("it is written");
+    other.image().expect("there is an image")(&mut image).expect("the image is written");
 
     for is_saved in [false, true] {
-        let mut store = Store::open(directory.path()).expect("it opens");
+        let mut store = Store::open(directory.path()).expect("the store opens");
         put(&mut store, "old", "");
-        store.save(b"old").expect("it saves");
+        store.save(b"old").expect("the store saves");
         let reader = store.reader();
-        let mut store = store.restore_over(&mut &image[..]).expect("it is restored");
+        let mut store = store
+            .restore_over(&mut &image[..])
+            .expect("the image is restored");
         assert_eq!(count(&store), 2);
-        assert_eq!(reader.view().expect("it reads").revision(), 3);
+        assert_eq!(reader.view().expect("the read succeeds").revision(), 3);
         if is_saved {
-            store.save(b"new").expect("it saves");
+            store.save(b"new").expect("the store saves");
         }
         drop((store, reader));
-        let store = Store::open(directory.path()).expect("it opens");
+        let store = Store::open(directory.path()).expect("the store opens");
         let expected = if is_saved { Some(&b"new"[..]) } else { None };
         assert_eq!(store.note().as_deref(), expected);
         assert_eq!(count(&store), if is_saved { 2 } else { 0 });
@@ -85,14 +87,14 @@ fn a_snapshot_that_was_not_saved_leaves_no_trace() {
 fn an_incomplete_snapshot_is_refused_and_views_keep_the_old_state() {
     let mut store = Store::in_memory();
     put(&mut store, "a", "1");
-    store.commit().expect("it commits");
+    store.commit().expect("the store commits");
     let mut image = Vec::new();
-    store.image().expect("there is one")(&mut image).expect("it is written");
+    store.image().expect("there is an image")(&mut image).expect("the image is written");
     for length in 0..image.len() {
         let mut store = Store::in_memory();
         put(&mut store, "old", "");
-        store.commit().expect("it commits");
-        let view = store.reader().view().expect("it reads");
+        store.commit().expect("the store commits");
+        let view = store.reader().view().expect("the read succeeds");
         assert!(
             store.restore_over(&mut &image[..length]).is_err(),
             "{length}"
@@ -101,12 +103,15 @@ fn an_incomplete_snapshot_is_refused_and_views_keep_the_old_state() {
             keys: Keys::one("old"),
             ..Range::default()
         };
-        let found = view.range(&range).expect("it reads").expect("it is valid");
+        let found = view
+            .range(&range)
+            .expect("the read succeeds")
+            .expect("the range is valid");
         assert_eq!(found.count, 1);
     }
     let refused = Store::in_memory().restore_over(&mut &[b'x'; 100][..]);
     assert_eq!(
-        refused.expect_err("no snapshot").kind(),
+        refused.expect_err("the bytes are not a snapshot").kind(),
         ErrorKind::InvalidData
     );
 }
@@ -115,14 +120,14 @@ fn an_incomplete_snapshot_is_refused_and_views_keep_the_old_state() {
 fn later_writes_do_not_affect_an_image() {
     let mut store = Store::in_memory();
     put(&mut store, "a", "1");
-    store.commit().expect("it commits");
-    let write = store.image().expect("there is one");
+    store.commit().expect("the store commits");
+    let write = store.image().expect("there is an image");
     put(&mut store, "b", "1");
-    store.save(b"").expect("it saves");
+    store.save(b"").expect("the store saves");
     let mut image = Vec::new();
-    write(&mut image).expect("it is written");
+    write(&mut image).expect("the image is written");
     let store = Store::in_memory().restore_over(&mut &image[..]);
-    let store = store.expect("it is restored");
+    let store = store.expect("the image is restored");
     assert_eq!((store.revision(), count(&store)), (2, 1));
 }
 
@@ -131,18 +136,18 @@ fn a_file_of_another_kind_is_refused_by_name() {
     let directory = tempfile::tempdir().expect("a temporary directory");
     let file = directory.path().join("store.redb");
     let refused = || {
-        let refused = Store::open(directory.path()).expect_err("it is refused");
+        let refused = Store::open(directory.path()).expect_err("the file is refused");
         let message = refused.to_string();
         assert!(message.contains(&file.display().to_string()), "{message}");
     };
-    fs::write(&file, "no database".repeat(1000)).expect("it is written");
+    fs::write(&file, "no database".repeat(1000)).expect("the file is written");
     refused();
-    fs::remove_file(&file).expect("it exists");
-    let database = redb::Database::create(&file).expect("it is created");
-    let txn = database.begin_write().expect("it begins");
+    fs::remove_file(&file).expect("the file exists");
+    let database = redb::Database::create(&file).expect("the file is created");
+    let txn = database.begin_write().expect("a transaction begins");
     let table: redb::TableDefinition<u64, u64> = redb::TableDefinition::new("other");
-    txn.open_table(table).expect("it opens");
-    txn.commit().expect("it commits");
+    txn.open_table(table).expect("the table opens");
+    txn.commit().expect("the transaction commits");
     refused();
     drop(database);
     refused();
@@ -152,7 +157,7 @@ fn a_file_of_another_kind_is_refused_by_name() {
 fn a_damaged_file_never_causes_a_panic() {
     let directory = tempfile::tempdir().expect("a temporary directory");
     let file = directory.path().join("store.redb");
-    let mut store = Store::open_with(&file, 50).expect("it opens");
+    let mut store = Store::open_with(&file, 50).expect("the store opens");
     for number in 0..200 {
         put(
             &mut store,
@@ -160,14 +165,14 @@ fn a_damaged_file_never_causes_a_panic() {
             &"value ".repeat(20),
         );
     }
-    store.save(b"").expect("it saves");
+    store.save(b"").expect("the store saves");
     drop(store);
-    let intact = fs::read(&file).expect("it exists");
+    let intact = fs::read(&file).expect("the file exists");
     let mut refusals = 0;
     for position in (0..intact.len()).step_by(997) {
         let mut damaged = intact.clone();
         damaged[position] ^= 0x55;
-        fs::write(&file, &damaged).expect("it is written");
+        fs::write(&file, &damaged).expect("the file is written");
         match Store::open(directory.path()) {
             // The byte may be unused.
             Ok(store) => assert_eq!(count(&store), 70),
@@ -184,7 +189,7 @@ fn a_damaged_file_never_causes_a_panic() {
 fn compaction_frees_space() {
     let directory = tempfile::tempdir().expect("a temporary directory");
     let file = directory.path().join("store.redb");
-    let mut store = Store::open_with(&file, 1000).expect("it opens");
+    let mut store = Store::open_with(&file, 1000).expect("the store opens");
     for number in 0..12_000 {
         put(
             &mut store,
@@ -192,10 +197,10 @@ fn compaction_frees_space() {
             "a value of some length",
         );
     }
-    store.save(b"").expect("it saves");
+    store.save(b"").expect("the store saves");
     let used = |store: &Store| {
         let size = store.reader().view().and_then(|view| view.size());
-        size.expect("it has a size").1
+        size.expect("the size is known").1
     };
     let before = used(&store);
     store.apply(Command::Compact(store.revision()));
@@ -204,26 +209,26 @@ fn compaction_frees_space() {
     for _ in 0..1000 {
         put(&mut store, "key 1", "");
     }
-    store.save(b"").expect("it saves");
+    store.save(b"").expect("the store saves");
     let deadline = Instant::now() + Duration::from_secs(60);
     while used(&store) > before / 4 {
         assert!(Instant::now() < deadline, "{} of {before}", used(&store));
         std::thread::sleep(Duration::from_millis(10));
     }
-    store.commit().expect("it commits");
+    store.commit().expect("the store commits");
     assert_eq!(count(&store), 10);
 }
 
 #[test]
 fn frequent_saves_do_not_waste_space() {
     let directory = tempfile::tempdir().expect("a temporary directory");
-    let mut store = Store::open(directory.path()).expect("it opens");
+    let mut store = Store::open(directory.path()).expect("the store opens");
     for number in 0..300 {
         put(&mut store, &format!("key {number}"), "1");
-        store.save(b"").expect("it saves");
+        store.save(b"").expect("the store saves");
     }
     let size = store.reader().view().and_then(|view| view.size());
-    let size = size.expect("it has a size").0;
+    let size = size.expect("the size is known").0;
     assert!(size < 1 << 20, "{size} bytes");
 }
 
@@ -232,15 +237,15 @@ fn a_crash_leaves_the_last_save() {
     let directory = tempfile::tempdir().expect("a temporary directory");
     let file = directory.path().join("store.redb");
     let copy = directory.path().join("copy.redb");
-    let mut store = Store::open_file(&file).expect("it opens");
+    let mut store = Store::open_file(&file).expect("the store opens");
     for number in 1..20 {
         put(&mut store, &format!("key {number}"), "1");
-        store.save(&[number]).expect("it saves");
+        store.save(&[number]).expect("the store saves");
         put(&mut store, "unsaved", "1");
-        store.commit().expect("it commits");
+        store.commit().expect("the store commits");
         // Copying the file while it is open captures what a crash would leave behind.
-        fs::copy(&file, &copy).expect("it is copied");
-        let left = Store::open_file(&copy).expect("it opens");
+        fs::copy(&file, &copy).expect("the file is copied");
+        let left = Store::open_file(&copy).expect("the store opens");
         assert_eq!(left.note(), Some(vec![number]));
         assert_eq!(left.revision(), store.revision() - 1);
     }
@@ -250,9 +255,9 @@ fn a_crash_leaves_the_last_save() {
 fn a_store_whose_creation_was_interrupted_can_be_created_again() {
     let directory = tempfile::tempdir().expect("a temporary directory");
     let part = directory.path().join("store.unfinished");
-    fs::write(&part, [0; 5000]).expect("it is written");
-    let mut store = Store::open(directory.path()).expect("it opens");
+    fs::write(&part, [0; 5000]).expect("the file is written");
+    let mut store = Store::open(directory.path()).expect("the store opens");
     put(&mut store, "a", "1");
-    store.save(b"").expect("it saves");
+    store.save(b"").expect("the store saves");
     assert!(!part.exists());
 }

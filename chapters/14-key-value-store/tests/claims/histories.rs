@@ -226,7 +226,7 @@ fn difference(before: &BTreeMap<Bytes, KeyValue>, after: &BTreeMap<Bytes, KeyVal
 
 /// Compares everything that a reader can see.
 fn compare_all(reader: &Reader, model: &Model) {
-    let view = reader.view().expect("it reads");
+    let view = reader.view().expect("the read succeeds");
     assert_eq!(view.revision(), model.revision());
     assert_eq!(*reader.progress().borrow(), model.revision());
     let all = Keys {
@@ -239,7 +239,7 @@ fn compare_all(reader: &Reader, model: &Model) {
             revision,
             ..Range::default()
         };
-        let found = view.range(&range).expect("it reads");
+        let found = view.range(&range).expect("the read succeeds");
         assert_eq!(found, model.range(&range), "at revision {revision}");
         for key in ["a", "ab", "b", "c", "d"] {
             let range = Range {
@@ -250,22 +250,24 @@ fn compare_all(reader: &Reader, model: &Model) {
                 revision,
                 ..Range::default()
             };
-            let found = view.range(&range).expect("it reads");
+            let found = view.range(&range).expect("the read succeeds");
             assert_eq!(found, model.range(&range), "{key} at revision {revision}");
         }
     }
 
     let first = model.compacted.max(1);
     if first > 1 {
-        let refused = reader.events(first - 1, usize::MAX).expect("it reads");
+        let refused = reader
+            .events(first - 1, usize::MAX)
+            .expect("the read succeeds");
         assert_eq!(refused, Err(Error::Compacted));
     }
-    let events = reader.events(first, usize::MAX).expect("it reads");
-    let events = events.expect("they are not compacted");
+    let events = reader.events(first, usize::MAX).expect("the read succeeds");
+    let events = events.expect("the events are not compacted");
     let mut expected = first.max(2);
     for changes in &events {
         assert_eq!(changes.revision, expected);
-        let number = usize::try_from(expected).expect("it is positive");
+        let number = usize::try_from(expected).expect("the revision is positive");
         let mut difference = difference(&model.states[number - 2], &model.states[number - 1]);
         for event in &mut difference {
             event.kv.mod_revision = expected;
@@ -280,10 +282,13 @@ fn compare_all(reader: &Reader, model: &Model) {
     }
     assert_eq!(expected, model.revision() + 1);
 
-    let leases = view.leases().expect("it reads");
+    let leases = view.leases().expect("the read succeeds");
     assert!(leases.iter().eq(model.leases.keys()));
     for (id, ttl) in &model.leases {
-        let lease = view.lease(*id).expect("it reads").expect("it exists");
+        let lease = view
+            .lease(*id)
+            .expect("the read succeeds")
+            .expect("the lease exists");
         let keys = model.states[model.states.len() - 1].values();
         let keys = keys.filter(|kv| kv.lease == *id).map(|kv| &kv.key);
         assert_eq!(lease.ttl, *ttl);
@@ -298,7 +303,7 @@ proptest! {
     fn the_store_does_what_the_model_does(layer_size in 1_usize..20, steps in prop::collection::vec(step(), 1..60)) {
         let directory = tempfile::tempdir().expect("a temporary directory");
         let file = directory.path().join("store.redb");
-        let open = || Store::open_with(&file, layer_size).expect("it opens");
+        let open = || Store::open_with(&file, layer_size).expect("the store opens");
         let mut store = open();
         let mut reader = store.reader();
         let mut model = Model {
@@ -320,9 +325,9 @@ proptest! {
                     assert_eq!(outcome, model.apply(&command), "{command:?}");
                     continue;
                 }
-                Step::Commit => store.commit().expect("it commits"),
+                Step::Commit => store.commit().expect("the store commits"),
                 Step::Save => {
-                    store.save(&number.to_le_bytes()).expect("it saves");
+                    store.save(&number.to_le_bytes()).expect("the store saves");
                     saved = model.clone();
                 }
                 Step::Stop => {
@@ -332,7 +337,7 @@ proptest! {
                     model = saved.clone();
                 }
                 Step::Reopen => {
-                    store.save(&number.to_le_bytes()).expect("it saves");
+                    store.save(&number.to_le_bytes()).expect("the store saves");
                     drop((store, reader));
                     store = open();
                     assert_eq!(store.note(), Some(number.to_le_bytes().to_vec()));
@@ -342,15 +347,15 @@ proptest! {
                 Step::Snapshot => {
                     let mut image = Vec::new();
                     let write = store.image().expect("there is an image");
-                    write(&mut image).expect("it is written");
-                    store = store.restore_over(&mut &image[..]).expect("it is restored");
-                    store.save(&number.to_le_bytes()).expect("it saves");
+                    write(&mut image).expect("the image is written");
+                    store = store.restore_over(&mut &image[..]).expect("the image is restored");
+                    store.save(&number.to_le_bytes()).expect("the store saves");
                     saved = model.clone();
                 }
             }
             compare_all(&reader, &model);
         }
-        store.commit().expect("it commits");
+        store.commit().expect("the store commits");
         compare_all(&reader, &model);
     }
 }

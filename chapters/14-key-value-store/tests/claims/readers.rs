@@ -27,7 +27,7 @@ fn write(number: i64) -> Command {
 
 /// Checks that the value of every key equals the revision being read.
 fn check(reader: &Reader) {
-    let view = reader.view().expect("it reads");
+    let view = reader.view().expect("the read succeeds");
     let now = view.revision();
     for revision in [now, i64::midpoint(now, view.compacted().unwrap_or(2))] {
         let range = Range {
@@ -38,7 +38,10 @@ fn check(reader: &Reader) {
             revision,
             ..Range::default()
         };
-        let found = view.range(&range).expect("it reads").expect("it exists");
+        let found = view
+            .range(&range)
+            .expect("the read succeeds")
+            .expect("the revision exists");
         assert_eq!(found.kvs.len(), if revision == 1 { 0 } else { KEYS });
         let expected = revision.to_string();
         assert!(found.kvs.iter().all(|kv| kv.value == expected), "{found:?}");
@@ -49,7 +52,7 @@ fn check(reader: &Reader) {
 fn readers_see_whole_revisions_while_commands_change_the_store() {
     let directory = tempfile::tempdir().expect("a temporary directory");
     let file = directory.path().join("store.redb");
-    let mut store = Store::open_with(&file, 100).expect("it opens");
+    let mut store = Store::open_with(&file, 100).expect("the store opens");
     let reader = store.reader();
     let has_ended = AtomicBool::new(false);
     std::thread::scope(|scope| {
@@ -64,8 +67,8 @@ fn readers_see_whole_revisions_while_commands_change_the_store() {
             // Follow the history, and check that it has no gaps.
             let mut next = 2;
             while next < COUNT + 2 {
-                let events = reader.events(next, 1000).expect("it reads");
-                for changes in events.expect("it is not compacted") {
+                let events = reader.events(next, 1000).expect("the read succeeds");
+                for changes in events.expect("the revision is not compacted") {
                     assert_eq!(changes.revision, next);
                     assert_eq!(changes.events.len(), KEYS);
                     next += 1;
@@ -75,16 +78,16 @@ fn readers_see_whole_revisions_while_commands_change_the_store() {
         for number in 2..COUNT + 2 {
             assert_eq!(store.apply(write(number)).revision, number);
             if number % 7 == 0 {
-                store.commit().expect("it commits");
+                store.commit().expect("the store commits");
             }
             if number % 200 == 0 {
-                store.save(b"").expect("it saves");
+                store.save(b"").expect("the store saves");
             }
         }
-        store.commit().expect("it commits");
+        store.commit().expect("the store commits");
         has_ended.store(true, Ordering::Relaxed);
     });
     store.apply(Command::Compact(COUNT));
-    store.save(b"").expect("it saves");
+    store.save(b"").expect("the store saves");
     check(&reader);
 }

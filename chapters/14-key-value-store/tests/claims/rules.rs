@@ -58,16 +58,16 @@ fn refused(store: &mut Store, command: Command) -> Error {
     let before = store.revision();
     let outcome = store.apply(command);
     assert_eq!(outcome.revision, before);
-    outcome.result.expect_err("it is refused")
+    outcome.result.expect_err("the command is refused")
 }
 
 fn view(store: &mut Store) -> View {
-    store.commit().expect("it commits");
-    store.reader().view().expect("it reads")
+    store.commit().expect("the store commits");
+    store.reader().view().expect("the read succeeds")
 }
 
 fn read(store: &mut Store, range: &Range) -> Found {
-    let found = view(store).range(range).expect("it reads");
+    let found = view(store).range(range).expect("the read succeeds");
     found.expect("the request is valid")
 }
 
@@ -95,11 +95,11 @@ fn a_key_starts_over_after_its_deletion() {
     let mut store = Store::in_memory();
     done(&mut store, Command::Put(put("a", "1")));
     done(&mut store, Command::Put(put("a", "2")));
-    let kv = get(&mut store, "a").expect("it exists");
+    let kv = get(&mut store, "a").expect("the key exists");
     assert_eq!((kv.create_revision, kv.mod_revision, kv.version), (2, 3, 2));
     done(&mut store, Command::Delete(delete("a", "")));
     done(&mut store, Command::Put(put("a", "3")));
-    let kv = get(&mut store, "a").expect("it exists");
+    let kv = get(&mut store, "a").expect("the key exists");
     assert_eq!((kv.create_revision, kv.mod_revision, kv.version), (5, 5, 1));
 }
 
@@ -138,7 +138,7 @@ fn a_read_at_a_compacted_or_future_revision_is_refused() {
             revision,
             ..range(one("a"))
         };
-        let found = view(&mut store).range(&request).expect("it reads");
+        let found = view(&mut store).range(&request).expect("the read succeeds");
         found.map(|found| found.kvs[0].value.clone())
     };
     assert_eq!(at(2), Err(Error::Compacted));
@@ -175,7 +175,7 @@ fn a_put_keeps_what_it_is_asked_to_keep() {
     };
     assert_eq!((&previous.value[..], previous.lease), (&b"2"[..], 7));
     // That put had no lease, so it detached the key from its lease.
-    let kv = get(&mut store, "a").expect("it exists");
+    let kv = get(&mut store, "a").expect("the key exists");
     assert_eq!((&kv.value[..], kv.lease, kv.version), (&b"2"[..], 0, 3));
 
     let mut wrong = |put| refused(&mut store, Command::Put(put));
@@ -368,12 +368,12 @@ fn the_end_of_a_lease_deletes_its_keys_in_one_revision() {
         };
         done(&mut store, Command::Put(put));
     }
-    let lease = view(&mut store).lease(1).expect("it reads");
-    assert_eq!(lease.expect("it exists").keys, ["a", "b", "c"]);
+    let lease = view(&mut store).lease(1).expect("the read succeeds");
+    assert_eq!(lease.expect("the lease exists").keys, ["a", "b", "c"]);
     assert_eq!(done(&mut store, Command::Revoke(1)), 5);
-    store.commit().expect("it commits");
-    let events = store.reader().events(5, 0).expect("it reads");
-    let events = events.expect("it is not compacted");
+    store.commit().expect("the store commits");
+    let events = store.reader().events(5, 0).expect("the read succeeds");
+    let events = events.expect("the revision is not compacted");
     let keys: Vec<_> = events[0].events.iter().map(|event| &event.kv.key).collect();
     assert_eq!(keys, ["a", "b", "c"]);
     done(&mut store, Command::Grant(2, 5));
@@ -388,11 +388,14 @@ fn events_have_the_order_of_the_operations() {
     let revision = done(&mut store, then(puts.to_vec()));
     for is_saved in [false, true] {
         if is_saved {
-            store.save(b"").expect("it saves");
+            store.save(b"").expect("the store saves");
         }
-        store.commit().expect("it commits");
-        let events = store.reader().events(revision, 0).expect("it reads");
-        let events = events.expect("it is not compacted");
+        store.commit().expect("the store commits");
+        let events = store
+            .reader()
+            .events(revision, 0)
+            .expect("the read succeeds");
+        let events = events.expect("the revision is not compacted");
         assert!(events[0].events.iter().map(|event| &event.kv.key).eq(&keys));
     }
 }

@@ -20,7 +20,7 @@ fn fill(store: &mut Store, count: u8) {
         };
         assert!(store.apply(Command::Put(put)).result.is_ok());
     }
-    store.commit().expect("it commits");
+    store.commit().expect("the store commits");
 }
 
 fn delete(prev_kv: bool) -> Delete {
@@ -31,17 +31,17 @@ fn delete(prev_kv: bool) -> Delete {
 #[test]
 fn a_huge_deletion_keeps_64_mib_of_previous_values_for_watchers() {
     let directory = tempfile::tempdir().expect("a temporary directory");
-    let mut store = Store::open(directory.path()).expect("it opens");
+    let mut store = Store::open(directory.path()).expect("the store opens");
     fill(&mut store, 18);
     let outcome = store.apply(Command::Delete(delete(false)));
     assert_eq!(outcome.result, Ok(Answer::Delete(18, Vec::new())));
-    store.save(b"").expect("it saves");
+    store.save(b"").expect("the store saves");
     let events = |store: &Store| {
         let changes = store
             .reader()
             .events(outcome.revision, 1)
-            .expect("it reads");
-        let changes = changes.expect("it is not compacted");
+            .expect("the read succeeds");
+        let changes = changes.expect("the revision is not compacted");
         changes[0].events.clone()
     };
     let before = events(&store);
@@ -51,8 +51,8 @@ fn a_huge_deletion_keeps_64_mib_of_previous_values_for_watchers() {
     assert!(before[17].prev_kv.is_none());
     // A restart must not change the events, because all members send the same ones to watchers.
     drop(store);
-    let store = Store::open(directory.path()).expect("it opens");
-    assert!(events(&store) == before, "it differs after a restart");
+    let store = Store::open(directory.path()).expect("the store opens");
+    assert!(events(&store) == before, "a restart changed the events");
 }
 
 #[test]
@@ -68,15 +68,15 @@ fn transactions_and_deletions_return_a_limited_amount() {
         success: vec![range.clone(); count],
         ..Txn::default()
     };
-    let view = store.reader().view().expect("it reads");
-    let answer = view.txn(&read(most)).expect("it reads");
+    let view = store.reader().view().expect("the read succeeds");
+    let answer = view.txn(&read(most)).expect("the read succeeds");
     assert!(matches!(answer, Ok(Answer::Txn(true, answers)) if answers.len() == most));
-    let refused = view.txn(&read(most + 1)).expect("it reads");
+    let refused = view.txn(&read(most + 1)).expect("the read succeeds");
     assert!(refused == Err(Error::AnswerTooLarge));
 
     let check = |store: &Store, command| {
-        let view = store.reader().view().expect("it reads");
-        view.check_answer(&command).expect("it reads")
+        let view = store.reader().view().expect("the read succeeds");
+        view.check_answer(&command).expect("the read succeeds")
     };
     let mut write = read(most + 1);
     write.success.push(Operation::Put(Put {

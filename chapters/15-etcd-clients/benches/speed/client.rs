@@ -71,8 +71,8 @@ impl Client {
     /// Sends a request, and returns the response.
     ///
     /// # Errors
-    /// Fails if the connection breaks, or if the call ends without a response. That is how a server
-    /// reports an error in a unary call.
+    /// Fails if the connection breaks, or if the call ends without a response, which is how a
+    /// server reports an error in a unary call.
     pub(crate) async fn call<R: Message + Default>(&mut self, request: &impl Message) -> Result<R> {
         let stream = self.next_stream;
         self.next_stream += 2;

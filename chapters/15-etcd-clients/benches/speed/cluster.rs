@@ -161,7 +161,7 @@ impl Cluster {
             let channel = Endpoint::from_shared(url.clone())?.connect().await?;
             let mut member = MaintenanceClient::new(channel);
             let status = member.status(StatusRequest {}).await?.into_inner();
-            let id = status.header.ok_or("a status has a header")?.member_id;
+            let id = status.header.ok_or("the status has no header")?.member_id;
             if status.leader == id {
                 leader = Some(url.clone());
             }

@@ -66,7 +66,7 @@ async fn add_user(service: &AuthService, user: &str, role: &str) {
     service
         .user_grant_role(Request::new(request))
         .await
-        .expect("both exist");
+        .expect("the user and role exist");
 }
 
 async fn log_in(service: &AuthService, user: &str) -> String {
@@ -74,7 +74,10 @@ async fn log_in(service: &AuthService, user: &str) -> String {
     let password = format!("{user}'s password");
     let request = Request::new(AuthenticateRequest { name, password });
     let response = service.authenticate(request).await;
-    response.expect("the right password").into_inner().token
+    response
+        .expect("the password is correct")
+        .into_inner()
+        .token
 }
 
 fn with_token<T>(message: T, token: &str) -> Request<T> {
@@ -115,7 +118,7 @@ async fn a_guarded_service_answers_only_what_the_caller_may_ask() {
     service
         .role_grant_permission(Request::new(request))
         .await
-        .expect("a role");
+        .expect("the role exists");
     assert_eq!(code(keys.put(Request::new(put("b"))).await), Code::Ok);
 
     service
@@ -166,10 +169,12 @@ async fn a_guarded_service_answers_only_what_the_caller_may_ask() {
 async fn every_member_knows_each_token_and_what_it_no_longer_permits() {
     let directory = tempfile::tempdir().expect("a temporary directory");
     let settings = Settings::new(directory.path().join("first"));
-    let first = Server::start(settings).await.expect("it starts");
+    let first = Server::start(settings).await.expect("the server starts");
     let mut settings = Settings::new(directory.path().join("second"));
     settings.join = vec![first.member().node().address().to_string()];
-    let second = Server::start(settings).await.expect("it joins");
+    let second = Server::start(settings)
+        .await
+        .expect("the second server joins");
 
     let service = AuthService::new(Auth::new(first.member().clone()));
     add_user(&service, "root", "root").await;
@@ -179,7 +184,7 @@ async fn every_member_knows_each_token_and_what_it_no_longer_permits() {
         role: "root".into(),
     };
     let grant = service.user_grant_role(Request::new(root)).await;
-    grant.expect("both exist");
+    grant.expect("the user and role exist");
     let enable = service.auth_enable(Request::new(AuthEnableRequest {}));
     enable.await.expect("root exists");
     let (root, user) = (
@@ -193,7 +198,7 @@ async fn every_member_knows_each_token_and_what_it_no_longer_permits() {
         let (name, role) = ("user".to_owned(), "root".to_owned());
         let revoke = AuthUserRevokeRoleRequest { name, role };
         let revoke = service.user_revoke_role(with_token(revoke, &root)).await;
-        revoke.expect("it was granted");
+        revoke.expect("the role was granted");
         // The other member may not have applied the revocation yet. It must do so before it
         // answers.
         let denied = keys.put(with_token(put("a"), &user)).await;
@@ -201,7 +206,7 @@ async fn every_member_knows_each_token_and_what_it_no_longer_permits() {
         let (user, role) = ("user".to_owned(), "root".to_owned());
         let grant = AuthUserGrantRoleRequest { user, role };
         let grant = service.user_grant_role(with_token(grant, &root)).await;
-        grant.expect("both exist");
+        grant.expect("the user and role exist");
     }
     second.stop().await;
     first.stop().await;
@@ -210,14 +215,17 @@ async fn every_member_knows_each_token_and_what_it_no_longer_permits() {
 /// Accepts the current request without a token, and then enables authentication. This simulates a
 /// request on a member that has not yet learned that authentication is enabled.
 async fn accept_and_enable(auth: &Auth) {
-    let caller = auth.caller(&MetadataMap::new()).await.expect("no token");
+    let caller = auth
+        .caller(&MetadataMap::new())
+        .await
+        .expect("no token is needed");
     caller.must_be_root().expect("everybody may do everything");
     let service = AuthService::new(auth.clone());
     let enabled = tokio::spawn(async move {
         let enable = Request::new(AuthEnableRequest {});
         service.auth_enable(enable).await
     });
-    enabled.await.expect("no panic").expect("there is a root");
+    enabled.await.expect("no panic").expect("root exists");
 }
 
 #[tokio::test]
@@ -235,7 +243,7 @@ async fn a_request_accepted_before_authentication_was_enabled_has_no_effect_afte
         [written, changed, read]
     };
     for result in with_check(late).await {
-        let refused = result.expect_err("it has no token");
+        let refused = result.expect_err("the client has no token");
         assert_eq!(refused.code(), Code::InvalidArgument);
         assert_eq!(
             refused.message(),
@@ -243,9 +251,9 @@ async fn a_request_accepted_before_authentication_was_enabled_has_no_effect_afte
         );
     }
     // The member's own changes need no token.
-    assert_eq!(member.view().await.expect("it runs").revision(), 1);
+    assert_eq!(member.view().await.expect("the member runs").revision(), 1);
     let changed = member.update("record", |_| Ok(Some("2".into()))).await;
-    changed.expect("it runs");
+    changed.expect("the member runs");
     member.node().stop().await;
 }
 
@@ -274,7 +282,7 @@ async fn locks_elections_snapshots_and_removals_check_again_whether_they_need_a_
         };
         let elected = elections.campaign(Request::new(campaign)).await;
         let observed = elections.observe(Request::new(LeaderRequest { name }));
-        let mut observed = observed.await.expect("it is a stream").into_inner();
+        let mut observed = observed.await.expect("the stream opens").into_inner();
         let observed = observed.next().await.expect("an answer");
         let saved = MaintenanceService::new(member.clone(), directory.path())
             .snapshot(Request::new(SnapshotRequest {}))
@@ -296,7 +304,7 @@ async fn locks_elections_snapshots_and_removals_check_again_whether_they_need_a_
         let expected = "etcdserver: revision of auth store is old";
         assert_eq!(text.as_deref(), Some(expected), "{what}");
     }
-    let view = member.view().await.expect("it runs");
+    let view = member.view().await.expect("the member runs");
     assert_eq!(view.revision(), 1, "no key was written");
     member.node().stop().await;
 }
@@ -318,7 +326,7 @@ async fn a_stream_of_watches_without_a_token_ends_when_authentication_is_enabled
     let answers = WatchClient::new(WatchServer::new(watches))
         .watch(tokio_stream::iter([create]))
         .await;
-    let mut answers = answers.expect("it is accepted").into_inner();
+    let mut answers = answers.expect("the stream opens").into_inner();
     let created = timeout(TIMEOUT, answers.message()).await;
     let created = created.expect("in time").expect("no error");
     assert!(created.is_some_and(|answer| answer.created));
@@ -347,7 +355,7 @@ async fn an_observer_without_a_token_learns_nothing_after_authentication_was_ena
     let elections = Guard::new(auth, ElectionService::new(member.clone()));
     let observe = Request::new(LeaderRequest { name: "e".into() });
     let observed = elections.observe(observe).await;
-    let mut observed = observed.expect("it needs no token").into_inner();
+    let mut observed = observed.expect("no token is needed yet").into_inner();
     let leader = |value: &'static str| {
         member.write(api::Command::Put(api::Put {
             key: "e/1".into(),
@@ -355,7 +363,7 @@ async fn an_observer_without_a_token_learns_nothing_after_authentication_was_ena
             ..api::Put::default()
         }))
     };
-    leader("first").await.expect("it runs");
+    leader("first").await.expect("the write succeeds");
     let first = timeout(TIMEOUT, observed.next()).await.expect("in time");
     let first = first.expect("the stream goes on").expect("no error");
     assert_eq!(first.kv.expect("a leader").value, "first");
@@ -364,7 +372,7 @@ async fn an_observer_without_a_token_learns_nothing_after_authentication_was_ena
     enable.await.expect("root exists");
     leader("second").await.expect("the member needs no token");
     let end = timeout(TIMEOUT, observed.next()).await.expect("in time");
-    let end = end.expect("an error").expect_err("it has no token");
+    let end = end.expect("an error").expect_err("the client has no token");
     assert_eq!(end.code(), Code::Unavailable);
     assert!(observed.next().await.is_none());
     member.node().stop().await;

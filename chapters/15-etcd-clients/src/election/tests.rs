@@ -38,8 +38,8 @@ impl World {
             value: value.into(),
         };
         let elected = timeout(TIMEOUT, self.service.campaign(Request::new(request))).await;
-        let elected = elected.expect("in time").expect("it is elected");
-        elected.into_inner().leader.expect("its key")
+        let elected = elected.expect("in time").expect("the candidate wins");
+        elected.into_inner().leader.expect("the leader has a key")
     }
 
     async fn leader(&self) -> Result<KeyValue, Status> {
@@ -74,7 +74,7 @@ impl World {
     async fn observe(&self) -> ReceiverStream<Result<LeaderResponse, Status>> {
         let request = Request::new(LeaderRequest { name: "e".into() });
         let stream = self.service.observe(request).await;
-        stream.expect("it is accepted").into_inner()
+        stream.expect("the stream opens").into_inner()
     }
 }
 
@@ -97,7 +97,7 @@ async fn the_first_candidate_leads_until_it_resigns_and_observers_see_all_values
     let mut early = world.observe().await;
     let first = world.campaign(1, "a").await;
     assert_eq!((&first.key[..], first.lease), (&b"e/1"[..], 1));
-    let leader = world.leader().await.expect("there is one");
+    let leader = world.leader().await.expect("there is a leader");
     assert_eq!(
         (&leader.value[..], leader.create_revision),
         (&b"a"[..], first.rev)
@@ -106,15 +106,15 @@ async fn the_first_candidate_leads_until_it_resigns_and_observers_see_all_values
     assert_eq!(next(&mut late).await, "a");
     // A leader that campaigns again replaces its value.
     assert_eq!(world.campaign(1, "b").await, first);
-    world.proclaim(&first, "c").await.expect("it leads");
+    world.proclaim(&first, "c").await.expect("the caller leads");
     let second = world.campaign(2, "d");
     tokio::pin!(second);
     let mut progress = world.member.reader().progress();
     let newest = *progress.borrow_and_update();
     tokio::select! {
-        leader = &mut second => panic!("it has to wait: {leader:?}"),
+        leader = &mut second => panic!("the second candidate must wait: {leader:?}"),
         change = progress.wait_for(|revision| *revision > newest) => {
-            change.expect("it runs");
+            change.expect("the member runs");
         }
     }
     world.resign(&first).await;
@@ -125,9 +125,12 @@ async fn the_first_candidate_leads_until_it_resigns_and_observers_see_all_values
     let refused = world
         .proclaim(&first, "x")
         .await
-        .expect_err("it has resigned");
+        .expect_err("the first leader has resigned");
     assert_eq!(text(&refused), (Code::Unknown, "election: not leader"));
-    world.proclaim(&second, "e").await.expect("it leads");
+    world
+        .proclaim(&second, "e")
+        .await
+        .expect("the caller leads");
     for value in ["a", "b", "c", "d", "e"] {
         assert_eq!(next(&mut early).await, value);
     }

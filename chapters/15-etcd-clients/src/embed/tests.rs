@@ -22,7 +22,7 @@ async fn the_state_is_saved_after_the_given_number_of_entries() {
         snapshot_entries: 10,
         ..Settings::new(directory.path())
     });
-    let server = server.await.expect("it starts");
+    let server = server.await.expect("the server starts");
     for _ in 0..30 {
         let put = api::Put {
             key: "a".into(),
@@ -50,7 +50,7 @@ async fn after_a_stop_the_directory_is_free_although_handles_remain() {
             ..Settings::new(directory.path())
         })
     };
-    let server = start().await.expect("it starts");
+    let server = start().await.expect("the server starts");
     let (services, member, cluster) =
         (server.services(), server.member().clone(), server.cluster());
     server.stop().await;
@@ -62,7 +62,7 @@ async fn after_a_stop_the_directory_is_free_although_handles_remain() {
         ..pb::RangeRequest::default()
     };
     let mut kv = pb::kv_client::KvClient::new(services);
-    let refused = kv.range(range).await.expect_err("it has stopped");
+    let refused = kv.range(range).await.expect_err("the server has stopped");
     assert_eq!(refused.message(), "etcdserver: server stopped");
     assert!(member.local_view().is_err());
     assert!(cluster.members().await.is_err());
@@ -73,7 +73,7 @@ async fn after_a_stop_the_directory_is_free_although_handles_remain() {
 async fn a_client_that_waits_for_a_lock_learns_of_the_stop() {
     let directory = tempfile::tempdir().expect("a temporary directory");
     let server = Server::start(Settings::new(directory.path())).await;
-    let server = server.expect("it starts");
+    let server = server.expect("the server starts");
     let mut leases = pb::lease_client::LeaseClient::new(server.services());
     let mut locks = LockClient::new(server.services());
     let mut requests = Vec::new();
@@ -85,8 +85,8 @@ async fn a_client_that_waits_for_a_lock_learns_of_the_stop() {
             lease: lease.into_inner().id,
         });
     }
-    let [first, second] = <[LockRequest; 2]>::try_from(requests).expect("two");
-    locks.lock(first).await.expect("nobody else has it");
+    let [first, second] = <[LockRequest; 2]>::try_from(requests).expect("there are two requests");
+    locks.lock(first).await.expect("the lock is free");
     let waits = tokio::spawn(async move { locks.lock(second).await });
     let mut kv = pb::kv_client::KvClient::new(server.services());
     let range = pb::RangeRequest {
@@ -97,7 +97,7 @@ async fn a_client_that_waits_for_a_lock_learns_of_the_stop() {
     while kv
         .range(range.clone())
         .await
-        .expect("keys")
+        .expect("the read succeeds")
         .into_inner()
         .count
         < 2
@@ -106,7 +106,7 @@ async fn a_client_that_waits_for_a_lock_learns_of_the_stop() {
     }
     server.stop().await;
     let outcome = timeout(Duration::from_secs(20), waits).await;
-    let outcome = outcome.expect("it ends").expect("no panic");
+    let outcome = outcome.expect("the waiting call ends").expect("no panic");
     let error = outcome.expect_err("the server has stopped");
     assert_eq!(error.message(), "etcdserver: server stopped");
 }

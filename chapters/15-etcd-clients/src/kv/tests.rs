@@ -36,7 +36,10 @@ async fn operations_of_a_transaction_report_the_revision_that_they_saw() {
         success: operations.into(),
         ..TxnRequest::default()
     };
-    let answer = kv.txn(Request::new(request)).await.expect("it is valid");
+    let answer = kv
+        .txn(Request::new(request))
+        .await
+        .expect("the request is valid");
     let answer = answer.into_inner();
     let revisions = answer.responses.iter().map(|response| {
         let header = match response.response.as_ref().expect("an answer") {
@@ -59,7 +62,7 @@ async fn a_read_sees_every_acknowledged_write() {
         let put = kv.put(Request::new(put("a", "1"))).await;
         put.expect("a single member has a quorum");
         let found = kv.range(Request::new(range("a", ""))).await;
-        let found = found.expect("it is valid").into_inner();
+        let found = found.expect("the request is valid").into_inner();
         assert_eq!(found.kvs[0].version, number + 1);
     }
     member.node().stop().await;
@@ -69,7 +72,7 @@ async fn a_read_sees_every_acknowledged_write() {
 async fn requests_above_the_limit_never_reach_the_log() {
     let (member, _directory) = member().await;
     let kv = KvService::new(member.clone());
-    let before = member.node().status().await.expect("it runs").last;
+    let before = member.node().status().await.expect("the node runs").last;
     let large = PutRequest {
         key: "a".into(),
         value: vec![0; problem::MAX_REQUEST].into(),
@@ -83,7 +86,7 @@ async fn requests_above_the_limit_never_reach_the_log() {
         value: vec![0; problem::MAX_REQUEST - 100].into(),
         ..PutRequest::default()
     };
-    let after = member.node().status().await.expect("it runs").last;
+    let after = member.node().status().await.expect("the node runs").last;
     assert_eq!(after, before);
     kv.put(Request::new(allowed))
         .await
@@ -97,18 +100,18 @@ async fn only_requests_that_may_write_reach_the_log() {
     let kv = KvService::new(member.clone());
     kv.put(Request::new(put("a", "1")))
         .await
-        .expect("it is valid");
-    let before = member.node().status().await.expect("it runs").last;
+        .expect("the request is valid");
+    let before = member.node().status().await.expect("the node runs").last;
 
     let refused = kv.put(Request::new(put("", "1"))).await;
-    let refused = refused.expect_err("it has no key");
+    let refused = refused.expect_err("the request has no key");
     assert_eq!(refused.message(), "etcdserver: key is not provided");
     let ignoring = PutRequest {
         ignore_value: true,
         ..put("a", "1")
     };
     let refused = kv.put(Request::new(ignoring)).await;
-    let refused = refused.expect_err("it has a value");
+    let refused = refused.expect_err("`ignore_value` forbids a value");
     assert_eq!(refused.message(), "etcdserver: value is provided");
     let txn = |operations: Vec<Operation>| {
         let operations = operations.into_iter().map(|request| RequestOp {
@@ -120,13 +123,19 @@ async fn only_requests_that_may_write_reach_the_log() {
         })
     };
     let twice = vec![Operation::RequestPut(put("a", "2")); 2];
-    let refused = kv.txn(txn(twice)).await.expect_err("it writes a key twice");
+    let refused = kv
+        .txn(txn(twice))
+        .await
+        .expect_err("a key is written twice");
     assert_eq!(
         refused.message(),
         "etcdserver: duplicate key given in txn request"
     );
     let reads = vec![Operation::RequestRange(range("a", "b")); 129];
-    let refused = kv.txn(txn(reads)).await.expect_err("it is too long");
+    let refused = kv
+        .txn(txn(reads))
+        .await
+        .expect_err("there are too many reads");
     assert_eq!(
         refused.message(),
         "etcdserver: too many operations in txn request"
@@ -138,14 +147,14 @@ async fn only_requests_that_may_write_reach_the_log() {
     };
     let write = Operation::RequestPut(put("a", "2"));
     let refused = kv.txn(txn(vec![write, reads(64), reads(65)])).await;
-    let refused = refused.expect_err("it writes, and reads 129 ranges");
+    let refused = refused.expect_err("the transaction writes, and reads 129 ranges");
     assert_eq!(
         refused.message(),
         "etcdserver: too many operations in txn request"
     );
 
     let refused = kv.txn(txn(vec![reads(64), reads(65)])).await;
-    let refused = refused.expect_err("it reads 129 ranges");
+    let refused = refused.expect_err("the transaction reads 129 ranges");
     assert_eq!(
         refused.message(),
         "etcdserver: too many operations in txn request"
@@ -153,7 +162,7 @@ async fn only_requests_that_may_write_reach_the_log() {
 
     let nested = txn(vec![Operation::RequestRange(range("a", ""))]).into_inner();
     let answer = kv.txn(txn(vec![Operation::RequestTxn(nested)])).await;
-    let mut answer = answer.expect("it is valid").into_inner();
+    let mut answer = answer.expect("the request is valid").into_inner();
     assert_eq!(answer.header.expect("a header").revision, 2);
     let nested = answer.responses.remove(0).response.expect("an answer");
     let Answered::ResponseTxn(mut nested) = nested else {
@@ -165,7 +174,7 @@ async fn only_requests_that_may_write_reach_the_log() {
     };
     assert_eq!(read.kvs[0].value, "1");
 
-    let after = member.node().status().await.expect("it runs").last;
+    let after = member.node().status().await.expect("the node runs").last;
     assert_eq!(after, before);
     member.node().stop().await;
 }
@@ -193,7 +202,10 @@ async fn a_transaction_that_writes_may_read_128_ranges_in_each_branch() {
         failure: vec![write, nested.clone(), nested],
         ..TxnRequest::default()
     };
-    let answer = kv.txn(Request::new(request)).await.expect("it is valid");
+    let answer = kv
+        .txn(Request::new(request))
+        .await
+        .expect("the request is valid");
     assert_eq!(answer.into_inner().responses.len(), 3);
     member.node().stop().await;
 }
@@ -225,7 +237,10 @@ async fn a_physical_compaction_has_freed_the_space_when_it_returns() {
         physical: true,
     };
     let compacted = timeout(Duration::from_secs(60), kv.compact(Request::new(compact)));
-    compacted.await.expect("in time").expect("it is valid");
+    compacted
+        .await
+        .expect("in time")
+        .expect("the request is valid");
     let (_, after) = size().expect("the store works");
     assert!(after < 1 << 20, "{after}");
     member.node().stop().await;
@@ -241,7 +256,10 @@ async fn sort_options_outside_the_enum_are_refused() {
             sort_target,
             ..range("a", "")
         };
-        let refused = kv.range(Request::new(request)).await.expect_err("invalid");
+        let refused = kv
+            .range(Request::new(request))
+            .await
+            .expect_err("the sort is invalid");
         assert_eq!(refused.message(), "etcdserver: invalid sort option");
     }
     member.node().stop().await;

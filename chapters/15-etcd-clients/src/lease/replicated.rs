@@ -239,7 +239,7 @@ mod tests {
         leases.apply(&mut store, LeaseCommand::Begin(9));
         leases.apply(&mut store, LeaseCommand::Announce(9, vec![1]));
         left(&mut store);
-        let mut loaded = Leases::load(&store, SharedClocks::default()).expect("its own record");
+        let mut loaded = Leases::load(&store, SharedClocks::default()).expect("a valid record");
         let end = LeaseCommand::End(9, vec![1, 2]);
         assert_eq!(loaded.apply(&mut store, end), LeaseOutput::IsCurrent(true));
         assert_eq!(left(&mut store), [2]);

@@ -48,12 +48,12 @@ async fn time_to_live(member: &Member, id: i64) -> LeaseTimeToLiveResponse {
 #[tokio::test]
 async fn a_lease_ends_after_its_time_and_deletes_its_keys_in_one_revision() {
     let (member, _directory) = member().await;
-    let lease = grant(&member, 0, 1).await.expect("it is valid");
+    let lease = grant(&member, 0, 1).await.expect("the lease is granted");
     let granted = Instant::now();
     assert!(lease.id > 0 && lease.ttl == 2, "{lease:?}");
     put(&member, "a", lease.id).await;
     put(&member, "b", lease.id).await;
-    let before = member.local_view().expect("it works").revision();
+    let before = member.local_view().expect("the store is open").revision();
     let mut progress = member.reader().progress();
     let ended = progress.wait_for(|revision| *revision > before);
     let ended = *timeout(DEADLINE, ended)
@@ -71,7 +71,9 @@ async fn a_lease_ends_after_its_time_and_deletes_its_keys_in_one_revision() {
 #[tokio::test]
 async fn any_member_renews_leases_and_knows_how_long_they_have_left() {
     let (members, _directories) = cluster(3).await;
-    let lease = grant(&members[0], 77, 100).await.expect("it is valid");
+    let lease = grant(&members[0], 77, 100)
+        .await
+        .expect("the lease is granted");
     put(&members[0], "a", lease.id).await;
     for member in &members {
         assert_eq!(renew(member, vec![77, 78, 77]).await, [100, 0, 100]);
@@ -88,7 +90,9 @@ async fn any_member_renews_leases_and_knows_how_long_they_have_left() {
 #[tokio::test]
 async fn a_renewed_lease_outlives_its_leader_and_ends_without_renewals() {
     let (members, _directories) = cluster(3).await;
-    grant(&members[0], 5, 3).await.expect("it is valid");
+    grant(&members[0], 5, 3)
+        .await
+        .expect("the lease is granted");
     put(&members[0], "a", 5).await;
     let old = leader_of(&members).await;
     old.node().stop().await;
@@ -118,11 +122,13 @@ async fn a_renewed_lease_outlives_its_leader_and_ends_without_renewals() {
 #[tokio::test]
 async fn a_restarted_member_learns_how_long_leases_have_left() {
     let (mut members, directories) = cluster(3).await;
-    grant(&members[0], 1, 1000).await.expect("it is valid");
+    grant(&members[0], 1, 1000)
+        .await
+        .expect("the lease is granted");
     let granted = Instant::now();
     let leader = leader_of(&members).await;
     let follower = members.iter().position(|it| it.id() != leader.id());
-    let follower = follower.expect("there are three");
+    let follower = follower.expect("there is a follower");
     members.remove(follower).node().stop().await;
     // Without the leader's answer, the restarted member would measure the time to live from its
     // restart.
@@ -136,9 +142,9 @@ async fn a_restarted_member_learns_how_long_leases_have_left() {
         }
     });
     exact.await.expect("the leader reports the time left");
-    let passed = i64::try_from(granted.elapsed().as_secs()).expect("seconds");
+    let passed = i64::try_from(granted.elapsed().as_secs()).expect("the seconds fit in an i64");
     let left = time_to_live(&restarted, 1).await.ttl;
-    assert!(left >= 1000 - passed - 2, "{left} left after {passed}");
+    assert!(left >= 1000 - passed - 2, "{left} s left after {passed} s");
     for member in members.iter().chain([&restarted]) {
         member.node().stop().await;
     }
@@ -154,10 +160,13 @@ async fn many_renewals_share_a_log_entry() {
             tokio::spawn(async move { grant(&member, id, 60).await })
         });
         for granted in granting.collect::<Vec<_>>() {
-            granted.await.expect("it ran").expect("it is valid");
+            granted
+                .await
+                .expect("no panic")
+                .expect("the lease is granted");
         }
     }
-    let last = || async { member.node().status().await.expect("it runs").last };
+    let last = || async { member.node().status().await.expect("the node runs").last };
     let before = last().await;
     assert_eq!(renew(&member, ids).await, vec![60; 3000]);
     let entries = last().await - before;

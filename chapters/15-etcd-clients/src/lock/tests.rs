@@ -40,11 +40,11 @@ fn keys(member: &Member) -> Vec<Bytes> {
         keys: all(&"l".into()),
         ..Range::default()
     };
-    let view = member.local_view().expect("it can be read");
+    let view = member.local_view().expect("the store is open");
     let found = view
         .range(&all)
-        .expect("it can be read")
-        .expect("it is valid");
+        .expect("the store is open")
+        .expect("the range is valid");
     found.kvs.into_iter().map(|kv| kv.key).collect()
 }
 
@@ -55,7 +55,7 @@ async fn keys_become(member: &Member, expected: &[&str]) {
     let change = timeout(TIMEOUT, change).await;
     change
         .unwrap_or_else(|_| panic!("the keys are {:?}", keys(member)))
-        .expect("it runs");
+        .expect("the member runs");
 }
 
 #[tokio::test]
@@ -65,10 +65,16 @@ async fn clients_get_a_lock_in_the_order_in_which_they_ask() {
     for id in [0xa, 0xb, 0xc] {
         grant(&member, id).await;
     }
-    let (_, first) = lock(&service, 0xc).await.expect("it is free");
+    let (_, first) = lock(&service, 0xc).await.expect("the lock is free");
     assert_eq!(first, "l/c");
     // This client already holds the lock.
-    assert_eq!(lock(&service, 0xc).await.expect("it holds it").1, "l/c");
+    assert_eq!(
+        lock(&service, 0xc)
+            .await
+            .expect("the holder may lock again")
+            .1,
+        "l/c"
+    );
     let second = lock(&service, 0xb);
     let third = lock(&service, 0xa);
     tokio::pin!(second, third);
@@ -77,7 +83,7 @@ async fn clients_get_a_lock_in_the_order_in_which_they_ask() {
         (&mut third, &["l/a", "l/b", "l/c"]),
     ] {
         tokio::select! {
-            result = waiting => panic!("it has to wait: {result:?}"),
+            result = waiting => panic!("the client must wait: {result:?}"),
             () = keys_become(&member, keys) => {}
         }
     }
@@ -85,7 +91,7 @@ async fn clients_get_a_lock_in_the_order_in_which_they_ask() {
     let (_, key) = timeout(TIMEOUT, &mut second)
         .await
         .expect("in time")
-        .expect("it is next");
+        .expect("the client is next");
     assert_eq!(key, "l/b");
     // The end of a lease frees the lock too.
     let revoked = member.write(Command::Revoke(0xb)).await;
@@ -93,7 +99,7 @@ async fn clients_get_a_lock_in_the_order_in_which_they_ask() {
     let (_, key) = timeout(TIMEOUT, &mut third)
         .await
         .expect("in time")
-        .expect("it is next");
+        .expect("the client is next");
     assert_eq!(key, "l/a");
     unlock(&service, key.clone()).await;
     unlock(&service, key).await;
@@ -108,7 +114,7 @@ async fn a_client_that_gives_up_leaves_no_key() {
     for id in [1, 2, 3] {
         grant(&member, id).await;
     }
-    lock(&service, 1).await.expect("it is free");
+    lock(&service, 1).await.expect("the lock is free");
     let mut events = hub.subscribe();
     for (watch, key) in [(2, "l/2"), (3, "l/3")] {
         let watched = events.watch(watch, one(key.into()), 1);
@@ -118,7 +124,7 @@ async fn a_client_that_gives_up_leaves_no_key() {
         let waiting = lock(&service, 2);
         tokio::pin!(waiting);
         tokio::select! {
-            result = &mut waiting => panic!("it has to wait: {result:?}"),
+            result = &mut waiting => panic!("the client must wait: {result:?}"),
             () = keys_become(&member, &["l/1", "l/2"]) => {}
         }
         // This client leaves before it can know that its key was created.
@@ -130,7 +136,7 @@ async fn a_client_that_gives_up_leaves_no_key() {
         let news = timeout(TIMEOUT, events.next()).await;
         let news = news
             .expect("both keys are deleted")
-            .expect("it can be read");
+            .expect("the store is open");
         if let News::Events(watch, events) = news
             && events.iter().any(|event| event.is_delete)
         {
@@ -145,9 +151,9 @@ async fn a_client_that_has_a_lock_keeps_it_when_it_asks_again_and_leaves() {
     let (member, _directory) = crate::testing::member().await;
     let service = LockService::new(member.clone());
     grant(&member, 1).await;
-    lock(&service, 1).await.expect("it is free");
+    lock(&service, 1).await.expect("the lock is free");
     let again = service.line.wait(&"l".into(), 1, None).await;
-    drop(again.expect("it holds it"));
+    drop(again.expect("the holder may lock again"));
     // Let other tasks run. If dropping the place wrongly deleted the key, that deletion would be
     // proposed now, and applied before the next command.
     tokio::task::yield_now().await;
@@ -161,8 +167,8 @@ async fn a_late_deletion_for_a_lost_call_does_not_free_the_lock_of_a_client_that
     let service = LockService::new(member.clone());
     grant(&member, 1).await;
     let lost = service.line.wait(&"l".into(), 1, None).await;
-    lock(&service, 1).await.expect("it holds it");
-    drop(lost.expect("it is free"));
+    lock(&service, 1).await.expect("the holder may lock again");
+    drop(lost.expect("the lock is free"));
     // The deletion is proposed now, and applied before the next command.
     tokio::task::yield_now().await;
     grant(&member, 2).await;
@@ -178,16 +184,16 @@ async fn a_client_without_a_lease_gets_one_and_one_with_an_unknown_lease_is_refu
         .expect_err("the lease does not exist");
     assert_eq!(refused.code(), tonic::Code::Unknown);
     assert_eq!(refused.message(), "etcdserver: requested lease not found");
-    let (_, key) = lock(&service, 0).await.expect("it is free");
-    let view = member.local_view().expect("it can be read");
-    let [lease] = view.leases().expect("it can be read")[..] else {
+    let (_, key) = lock(&service, 0).await.expect("the lock is free");
+    let view = member.local_view().expect("the store is open");
+    let [lease] = view.leases().expect("the store is open")[..] else {
         panic!("there is one lease");
     };
     assert_eq!(key, format!("l/{lease:x}"));
     let lease = view
         .lease(lease)
-        .expect("it can be read")
-        .expect("it exists");
+        .expect("the store is open")
+        .expect("the lease exists");
     assert_eq!(lease.ttl, 60);
 }
 
@@ -197,14 +203,14 @@ async fn the_lease_of_a_waiting_client_without_one_is_renewed() {
     let mut service = LockService::new(member.clone());
     service.line.ttl = 2;
     grant(&member, 1).await;
-    lock(&service, 1).await.expect("it is free");
+    lock(&service, 1).await.expect("the lock is free");
     let waiting = lock(&service, 0);
     tokio::pin!(waiting);
     let mut progress = member.reader().progress();
     let has_entered = progress.wait_for(|_| keys(&member).len() == 2);
     tokio::select! {
-        result = &mut waiting => panic!("it has to wait: {result:?}"),
-        entered = has_entered => drop(entered.expect("it runs")),
+        result = &mut waiting => panic!("the client must wait: {result:?}"),
+        entered = has_entered => drop(entered.expect("the member runs")),
     }
     let entered = keys(&member);
     // Grant a second lease with the same time to live, and do not renew it. Once it has expired,
@@ -218,8 +224,8 @@ async fn the_lease_of_a_waiting_client_without_one_is_renewed() {
         }
     };
     tokio::select! {
-        result = &mut waiting => panic!("it has to wait: {result:?}"),
-        ended = timeout(TIMEOUT, has_ended) => ended.expect("it ends"),
+        result = &mut waiting => panic!("the client must wait: {result:?}"),
+        ended = timeout(TIMEOUT, has_ended) => ended.expect("the second lease expires"),
     }
     assert_eq!(keys(&member), entered);
 }
@@ -233,11 +239,11 @@ async fn a_client_gets_its_turn_on_any_member_and_after_the_leader_has_changed()
     for id in [1, 2] {
         grant(&leader, id).await;
     }
-    let (_, key) = lock(&services[0], 1).await.expect("it is free");
+    let (_, key) = lock(&services[0], 1).await.expect("the lock is free");
     let waiting = lock(&services[1], 2);
     tokio::pin!(waiting);
     tokio::select! {
-        result = &mut waiting => panic!("it has to wait: {result:?}"),
+        result = &mut waiting => panic!("the client must wait: {result:?}"),
         () = keys_become(&leader, &["l/1", "l/2"]) => {}
     }
     let stop = async {
@@ -245,5 +251,5 @@ async fn a_client_gets_its_turn_on_any_member_and_after_the_leader_has_changed()
         unlock(&services[0], key).await;
     };
     let (turn, ()) = tokio::join!(timeout(TIMEOUT, waiting), stop);
-    assert_eq!(turn.expect("in time").expect("it is next").1, "l/2");
+    assert_eq!(turn.expect("in time").expect("the client is next").1, "l/2");
 }

@@ -27,7 +27,9 @@ fn handles_of_the_old_state_follow_a_restored_one() {
     let written = new.image().and_then(|write| write(&mut image));
     written.expect("memory does not fail");
 
-    let restored = old.restore_over(&mut &image[..]).expect("its own image");
+    let restored = old
+        .restore_over(&mut &image[..])
+        .expect("the image is valid");
     assert_eq!(records.borrow().keys().collect::<Vec<_>>(), ["a"]);
     assert_eq!(records.borrow()["a"], "2");
     let view = reader.view().expect("memory does not fail");
@@ -112,7 +114,9 @@ fn a_member_that_starts_from_a_snapshot_answers_like_the_others() {
                 let mut image = Vec::new();
                 let written = old.image().and_then(|write| write(&mut image));
                 written.expect("memory does not fail");
-                new = new.restore_over(&mut &image[..]).expect("its own image");
+                new = new
+                    .restore_over(&mut &image[..])
+                    .expect("the image is valid");
             }
             let command = command(&mut random);
             let output = old.apply(command.clone());

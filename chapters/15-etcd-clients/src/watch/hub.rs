@@ -165,7 +165,7 @@ pub struct Subscription {
     shared: Arc<Shared>,
     stream: Stream,
     wake: Arc<Notify>,
-    /// The part of the history that is being read, and its first revision.
+    /// The read of the history that is in progress, and the revision at which it starts.
     reading: Option<(Revision, JoinHandle<io::Result<History>>)>,
     /// The watches that do not need previous values.
     bare: HashSet<WatchId>,
@@ -324,21 +324,21 @@ mod tests {
         };
         let outcome = store.apply(Command::Put(put));
         assert!(outcome.result.is_ok());
-        store.commit().expect("it is in memory");
+        store.commit().expect("the store is in memory");
     }
 
     /// Restores a snapshot of `store` over `behind`, a store that has missed some changes.
     fn replace(behind: Store, store: &Store) -> Store {
         let mut snapshot = Vec::new();
-        let image = store.image().expect("it is in memory");
-        image(&mut snapshot).expect("it is in memory");
+        let image = store.image().expect("the store is in memory");
+        image(&mut snapshot).expect("the store is in memory");
         let restored = behind.restore_over(&mut &snapshot[..]);
         restored.expect("the snapshot is complete")
     }
 
     async fn next(events: &mut Subscription) -> News {
         let news = timeout(Duration::from_secs(20), events.next()).await;
-        news.expect("in time").expect("it is in memory")
+        news.expect("in time").expect("the store is in memory")
     }
 
     async fn values(events: &mut Subscription, count: usize) -> Vec<Bytes> {
@@ -361,7 +361,7 @@ mod tests {
             key: "a".into(),
             ..Keys::default()
         };
-        events.watch(0, keys, 1).expect("it is the only one");
+        events.watch(0, keys, 1).expect("this is the only watch");
         put(&mut leader, "2");
         put(&mut follower, "2");
         assert_eq!(values(&mut events, 1).await, ["2"]);
@@ -376,7 +376,7 @@ mod tests {
         put(&mut leader, "7");
         let compacted = leader.apply(Command::Compact(7));
         assert!(compacted.result.is_ok());
-        leader.commit().expect("it is in memory");
+        leader.commit().expect("the store is in memory");
         let _follower = replace(follower, &leader);
         assert_eq!(next(&mut events).await, News::Compacted(0, 7));
     }
@@ -391,7 +391,7 @@ mod tests {
             put(&mut store, "missed");
             let mut events = hub.subscribe();
             let watched = events.watch(0, Keys::one("a"), store.revision());
-            watched.expect("it is the only one");
+            watched.expect("this is the only watch");
             assert_eq!(values(&mut events, 1).await, ["missed"]);
             put(&mut store, "live");
             assert_eq!(values(&mut events, 1).await, ["live"]);
@@ -415,7 +415,7 @@ mod tests {
                     key: "a".into(),
                     ..Keys::default()
                 };
-                events.watch(0, keys, 1).expect("there are few");
+                events.watch(0, keys, 1).expect("there are few watches");
                 let mut seen = 1;
                 while seen <= WRITES {
                     let News::Events(0, events) = next(&mut events).await else {
@@ -439,7 +439,7 @@ mod tests {
             }
         }
         for client in clients {
-            client.await.expect("it has seen all events");
+            client.await.expect("the client has seen all events");
         }
     }
 }

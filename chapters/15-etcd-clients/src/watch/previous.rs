@@ -113,7 +113,7 @@ mod tests {
             };
             assert!(store.apply(Command::Put(put)).result.is_ok());
         }
-        store.commit().expect("it is in memory");
+        store.commit().expect("the store is in memory");
     }
 
     /// A store that has overwritten large values without reading them, and a stream without
@@ -122,10 +122,10 @@ mod tests {
         let mut source = Store::in_memory();
         put_all(&mut source, OLD);
         let mut snapshot = Vec::new();
-        let image = source.image().expect("it is in memory");
-        image(&mut snapshot).expect("it is in memory");
+        let image = source.image().expect("the store is in memory");
+        image(&mut snapshot).expect("the store is in memory");
         // After a restore, all values are in the file.
-        let mut store = Store::restore(&mut &snapshot[..]).expect("it is complete");
+        let mut store = Store::restore(&mut &snapshot[..]).expect("the snapshot is complete");
         put_all(&mut store, 1);
         let events = Hub::start(store.reader(), Limits::default()).subscribe();
         (store, events)
@@ -133,8 +133,13 @@ mod tests {
 
     /// The events of revision 7, without previous values.
     fn first_overwrite(store: &Store) -> Vec<Event> {
-        let changes = store.reader().bare_events(7, 0).expect("it is in memory");
-        changes.expect("it is recent")[0].events.clone()
+        let changes = store
+            .reader()
+            .bare_events(7, 0)
+            .expect("the store is in memory");
+        changes.expect("revision 7 is not compacted")[0]
+            .events
+            .clone()
     }
 
     fn completing(store: &Store, readers: &Arc<Semaphore>, events: Vec<Event>) -> Completing {
@@ -157,7 +162,9 @@ mod tests {
     #[tokio::test]
     async fn previous_values_come_from_the_file_in_limited_parts() {
         let (_store, mut events) = overwritten();
-        events.watch(0, Keys::all(), 7).expect("there are few");
+        events
+            .watch(0, Keys::all(), 7)
+            .expect("there are few watches");
         for keys in [&["a", "b"][..], &["c", "d"], &["e"]] {
             assert_eq!(next(&mut events).await, all(keys, Some(OLD)));
         }
@@ -188,7 +195,10 @@ mod tests {
         }
         assert!(completing.reading.is_none());
         readers.add_permits(1);
-        completing.next().await.expect("it is in memory");
+        completing
+            .next()
+            .await
+            .expect("the previous values can be read");
         assert_eq!(readers.available_permits(), 1);
     }
 
@@ -209,11 +219,13 @@ mod tests {
     #[tokio::test]
     async fn a_replaced_watch_loses_its_waiting_events_and_a_bare_one_reads_nothing() {
         let (_store, mut events) = overwritten();
-        events.watch(0, Keys::all(), 7).expect("there are few");
+        events
+            .watch(0, Keys::all(), 7)
+            .expect("there are few watches");
         assert_eq!(next(&mut events).await, all(&["a", "b"], Some(OLD)));
         events
             .watch_bare(0, Keys::all(), 10)
-            .expect("there are few");
+            .expect("there are few watches");
         assert_eq!(next(&mut events).await, all(&["d", "e"], None));
     }
 }

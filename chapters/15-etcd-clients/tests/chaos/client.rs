@@ -45,7 +45,7 @@ impl Client {
     pub(crate) fn new(members: &[String], seed: u64) -> Client {
         let connect = |address: &String| {
             let endpoint = Endpoint::from_shared(format!("http://{address}"));
-            let endpoint = endpoint.expect("it is a URL");
+            let endpoint = endpoint.expect("the URL is valid");
             endpoint.connect_timeout(TIMEOUT).connect_lazy()
         };
         let mut random = StdRng::seed_from_u64(seed);

@@ -90,14 +90,14 @@ async fn hold(client: &mut Client, lease: i64, shared: &Shared) -> Result<(), St
     };
     if is_free.is_some() {
         return match write(client, &key, token, shared).await? {
-            Some(true) => Err(format!("{key} was deleted, and its token {token} is valid")),
+            Some(true) => Err(format!("{key} was deleted, but its token {token} is valid")),
             _ => Ok(()),
         };
     }
     Ok(())
 }
 
-/// Keeps writing, without renewing the lease, until it expires.
+/// Keeps writing until the lease expires, and does not renew it.
 async fn outlive_lease(
     client: &mut Client,
     key: &str,

@@ -67,12 +67,12 @@ async fn histories_are_linearizable_and_complete_whatever_fails() {
     }
     let number = |name: &str| {
         let text = std::env::var(name).ok()?;
-        Some(text.parse::<u64>().expect("it is a number"))
+        Some(text.parse::<u64>().expect("the variable holds a number"))
     };
     let seed = number("SEED");
     let seed = seed.unwrap_or_else(|| getrandom::u64().expect("there are random numbers"));
     let rounds = number("CHAOS_ROUNDS").map_or(ALL_KINDS, |rounds| {
-        rounds.try_into().expect("it fits into memory")
+        rounds.try_into().expect("CHAOS_ROUNDS fits in a `usize`")
     });
     let replay = format!(
         "SEED={seed} CHAOS_ROUNDS={rounds} cargo test -p ch15-etcd-clients --test chaos -- --nocapture"
@@ -120,7 +120,7 @@ impl Test {
         let mut members = Members::new(directory, &mut random).await?;
         let connect = |address: &String| {
             let endpoint = Endpoint::from_shared(format!("http://{address}"));
-            endpoint.expect("it is a URL").connect_lazy()
+            endpoint.expect("the URL is valid").connect_lazy()
         };
         let channels: Vec<Channel> = members.clients.iter().map(connect).collect();
         for (id, member) in channels.iter().enumerate() {

@@ -51,7 +51,7 @@ pub(crate) fn run_inside(test: &str) -> Option<bool> {
         .args(["--exact", test, "--nocapture"])
         .env(MODE, "inside")
         .status();
-    Some(status.expect("it has worked before").success())
+    Some(status.expect("`unshare` ran for the probe").success())
 }
 
 /// The IP address of a member.

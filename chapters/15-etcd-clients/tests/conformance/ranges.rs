@@ -339,7 +339,7 @@ fn each_write_makes_one_revision_and_other_requests_make_none() {
         assert_eq!(
             api.put("a", "same").await,
             first + 1,
-            "the same value is a write, too"
+            "writing the same value creates a revision, too"
         );
         api.put("b", "").await;
         assert_eq!(api.now().await, first + 2);

@@ -63,11 +63,11 @@ fn block_on(test: impl Future<Output = ()>) {
 fn endpoint() -> String {
     static OWN: LazyLock<String> = LazyLock::new(|| {
         let (started, address) = std::sync::mpsc::channel();
-        // It runs until the process ends.
+        // The server runs until the process ends.
         std::thread::spawn(move || {
             let runtime = tokio::runtime::Runtime::new().unwrap();
             runtime.block_on(async {
-                // This is never dropped, so put it where `cargo clean` removes it.
+                // The directory is never dropped, so put it where `cargo clean` removes it.
                 let directory = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap();
                 let server = Server::start(Settings::new(directory.path()))
                     .await
@@ -247,7 +247,7 @@ pub(crate) fn revision(header: Option<&ResponseHeader>) -> i64 {
 /// Checks that the server refused a request with this code and message.
 #[track_caller]
 pub(crate) fn refused<T: Debug>(result: Result<Response<T>, Status>, code: Code, text: &str) {
-    let status = result.expect_err("the server accepted the request");
+    let status = result.expect_err("the server refuses the request");
     assert_eq!((status.code(), status.message()), (code, text));
 }
 

@@ -77,7 +77,7 @@ impl Watches {
             let last = answer
                 .events
                 .last()
-                .expect("events")
+                .expect("the answer has events")
                 .kv
                 .as_ref()
                 .unwrap()
@@ -278,7 +278,7 @@ fn a_watch_that_cannot_be_created_is_canceled_with_the_reason() {
 
 #[test]
 fn a_watch_from_a_negative_revision_is_canceled() {
-    // etcd 3.5.30 does this, too. 3.5.16 creates the watch.
+    // etcd 3.5.30 also cancels the watch, but 3.5.16 creates it.
     if !is_own_server() {
         return;
     }

@@ -36,7 +36,7 @@ fn run(etcdctl: &Path, endpoint: &str, arguments: &str, lines: usize) -> Vec<Str
         .args(arguments.split_whitespace())
         .stdout(Stdio::piped());
     let mut running = Running::start(&mut command);
-    let output = running.0.stdout.take().expect("it is a pipe");
+    let output = running.0.stdout.take().expect("stdout is a pipe");
     let (read, printed) = mpsc::channel();
     std::thread::spawn(move || {
         let output = BufReader::new(output).lines().take(lines);

@@ -24,7 +24,7 @@ impl Endpoint<'_> {
 
     /// Runs `etcdctl`, and returns its output, or an empty string if it fails.
     fn ask(&self, arguments: &str) -> String {
-        let output = self.command(arguments).output().expect("it starts");
+        let output = self.command(arguments).output().expect("etcdctl starts");
         String::from_utf8(output.stdout).expect("the output is text")
     }
 
@@ -64,7 +64,7 @@ impl Endpoint<'_> {
 fn start_etcd(program: &Path, directory: &Path) -> (Running, String) {
     let listeners = [(); 2].map(|()| TcpListener::bind("127.0.0.1:0").expect("a free port"));
     let [clients, peers] =
-        listeners.map(|listener| listener.local_addr().expect("it is bound").to_string());
+        listeners.map(|listener| listener.local_addr().expect("a bound port").to_string());
     let mut command = Command::new(program);
     command
         .arg("--data-dir")
@@ -94,7 +94,7 @@ fn make_mirror_moves_keys_to_etcd_and_back_but_no_leases() {
     wait_until("etcd answers", || !etcd.ask("member list").is_empty());
 
     let granted = first.run("lease grant 600");
-    let lease = granted.split_whitespace().nth(1).expect("it has an id");
+    let lease = granted.split_whitespace().nth(1).expect("a lease id");
     first.run(&format!("put --lease={lease} address here"));
     first.run("put color blue");
     first.run("put size 7");

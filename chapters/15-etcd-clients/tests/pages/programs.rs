@@ -48,18 +48,18 @@ pub(crate) struct Member {
 
 impl Member {
     pub(crate) fn start() -> Self {
-        let runtime = Runtime::new().expect("threads");
+        let runtime = Runtime::new().expect("the runtime starts");
         let directory = tempfile::tempdir().expect("a temporary directory");
         let server = runtime.block_on(Server::start(Settings::new(directory.path())));
         Member {
             runtime,
-            server: Some(server.expect("it starts")),
+            server: Some(server.expect("the server starts")),
             _directory: directory,
         }
     }
 
     pub(crate) fn address(&self) -> String {
-        let server = self.server.as_ref().expect("it runs");
+        let server = self.server.as_ref().expect("the server is running");
         server.clients()[0].to_string()
     }
 }
@@ -78,7 +78,7 @@ pub(crate) struct Running(pub(crate) Child);
 impl Running {
     pub(crate) fn start(command: &mut Command) -> Self {
         let command = command.stdin(Stdio::null()).stderr(Stdio::null());
-        Running(command.spawn().expect("it starts"))
+        Running(command.spawn().expect("the program starts"))
     }
 }
 

@@ -21,9 +21,9 @@ pub use planner::plan;
 pub enum Step {
     /// Give the vote of a lost voter to a learner
     Replace,
-    /// Make learners voters until there are enough
+    /// Promote learners until there are enough voters
     Promote,
-    /// Make a voter a learner if the number of voters is even
+    /// Demote a voter to a learner if the number of voters is even
     Demote,
     /// Move a vote to a zone that has fewer voters
     Spread,

@@ -28,8 +28,8 @@ struct Since {
 }
 
 impl Since {
-    /// A newly observed member is not ready until it answers and catches up. However, its time
-    /// away starts at zero.
+    /// A newly observed member is not ready until it answers and catches up. However, it does
+    /// not count as having been away before it was first observed.
     const NEW: Since = Since {
         answered: Duration::MAX,
         caught_up: Duration::MAX,

@@ -55,7 +55,7 @@ impl Cluster {
 
     fn take(&mut self, id: u64) -> Store {
         let at = self.stores.iter().position(|store| store.server.id() == id);
-        self.stores.remove(at.expect("it is running"))
+        self.stores.remove(at.expect("the member is running"))
     }
 
     /// Waits for a leader whose report meets a condition.
@@ -96,7 +96,7 @@ fn health(report: &Report, id: u64) -> Option<Health> {
 
 async fn stops_as_removed(store: &Store) {
     let why = tokio::time::timeout(Duration::from_secs(60), store.server.stopped_because()).await;
-    assert!(why.expect("it stops").contains("removed"));
+    assert!(why.expect("the member stops").contains("removed"));
 }
 
 #[tokio::test]
@@ -139,7 +139,7 @@ async fn a_running_learner_notices_its_removal() {
         .server
         .remove_member(2)
         .await
-        .expect("it is removed");
+        .expect("member 2 is removed");
     stops_as_removed(&cluster.stores[1]).await;
 }
 
@@ -151,7 +151,7 @@ async fn a_voter_that_answers_the_leader_is_kept_whatever_gossip_says() {
     cluster.start(5, 'a').await;
     let mute = cluster.take(3);
     mute.gossip.stop().await;
-    // Member 5 really does stop, so its time away tells us when we have waited long enough.
+    // Member 5 really does stop. How long it has been away shows when we have waited long enough.
     cluster.take(5).stop().await;
     let long = Some(Health::Away(Duration::from_secs(2)));
     let report = cluster.until(|report| health(report, 5) > long).await;
@@ -164,7 +164,7 @@ async fn a_plan_from_another_term_or_configuration_is_dropped() {
     cluster.settled(1).await;
     let [leader, learner] = [0, 1].map(|at| cluster.stores[at].server.member().node());
     let is_dropped = |result| matches!(result, Err(Error::NotDone(Reason::Impossible(_))));
-    let seen = leader.replication().await.expect("it leads");
+    let seen = leader.replication().await.expect("member 1 leads");
     let mut earlier = seen.clone();
     earlier.term -= 1;
     let promote = [Change::AddVoter(2)];

@@ -44,7 +44,7 @@ fn everybody_notices_each_crash_and_each_return() {
             simulation.crash(2);
             simulation.run(20 * PERIOD, drop);
             assert!(all_see(&simulation, 4), "seed {seed}");
-            let zone: Zone = zone.parse().expect("it is valid");
+            let zone: Zone = zone.parse().expect("the zone is valid");
             simulation.restart(2, zone.clone());
             simulation.run(10 * PERIOD, drop);
             for node in simulation.nodes().values() {
@@ -123,7 +123,7 @@ proptest! {
     fn no_message_causes_a_panic(seed: u64, damage: Vec<(prop::sample::Index, u8, u8)>) {
         let mut node = Swim::new(1, Zone::default(), PERIOD, seed);
         for (mut message, (at, byte, shift)) in messages(seed).into_iter().zip(damage) {
-            // Small numbers are more often valid.
+            // Favour small bytes, which are more likely to leave the message valid.
             *at.get_mut(&mut message) = byte >> (shift % 8);
             node.receive(node.deadline(), &message);
             node.advance(node.deadline());

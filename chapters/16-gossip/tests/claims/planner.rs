@@ -39,7 +39,7 @@ fn cluster(followers: &[(bool, &str, Health)]) -> Vec<Member> {
     all.map(|(&(is_voter, zone, health), id)| Member {
         id,
         is_voter,
-        zone: zone.parse().expect("it is valid"),
+        zone: zone.parse().expect("the zone is valid"),
         health,
     })
     .collect()
@@ -71,7 +71,7 @@ fn repair(policy: &Policy, members: &mut Vec<Member>) {
         let before = voters(members).count();
         for change in changes {
             let at = members.iter().position(|member| member.id == change.node());
-            let member = &mut members[at.expect("it is a member")];
+            let member = &mut members[at.expect("the node is a member")];
             match change {
                 Change::AddVoter(_) => assert!(!member.is_voter && member.health == Health::Ready),
                 Change::AddLearner(id) => {

@@ -115,15 +115,15 @@ async fn there_is_one_cluster_even_if_its_founder_loses_its_disk() {
     site.write("nodes", &format!("{named}\n{a}\n{b}\n"));
     let inits = std::thread::scope(|scope| {
         let threads = [(); 2].map(|()| scope.spawn(|| site.run(INIT)));
-        threads.map(|thread| thread.join().expect("it does not panic"))
+        threads.map(|thread| thread.join().expect("no thread panics"))
     });
     assert!(
         inits.iter().any(|output| output.starts_with('0')),
         "{inits:?}"
     );
     site.logs("a", "becomes a voter").await;
-    // The joint configuration needs the founder. Once a node knows about a member that joined
-    // later, it has left that configuration.
+    // The joint configuration needs the founder, so wait until the other nodes have left that
+    // configuration. A node has left it once the node knows about a member that joined later.
     let spare = site.start("spare", &free_address());
     for address in [&b, &c] {
         site.shows(&format!("{address} --local"), "\n4 ").await;
@@ -140,7 +140,7 @@ async fn there_is_one_cluster_even_if_its_founder_loses_its_disk() {
 async fn init_needs_an_answer_from_every_node() {
     let (site, address) = (Site::new(), free_address());
     let silent = UdpSocket::bind("127.0.0.1:0").expect("a port is free");
-    let other = silent.local_addr().expect("it is bound");
+    let other = silent.local_addr().expect("the socket is bound");
     site.write("nodes", &format!("{address}\n{other}"));
     let _node = site.start("a", &address);
     site.logs("a", "no cluster found yet").await;

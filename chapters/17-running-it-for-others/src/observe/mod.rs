@@ -24,8 +24,9 @@ use requests::Requests;
 /// The pages for monitoring. They contain no keys or values.
 const PAGES: [&str; 4] = ["/livez", "/readyz", "/health", "/metrics"];
 
-/// Answers and measures the requests of a member. It exists before the member has started, so that
-/// it can answer health checks while the member joins a cluster, which can take a long time.
+/// Answers and measures the requests of a member. The monitor exists before the member has started,
+/// so that it can answer health checks while the member joins a cluster, which can take a long
+/// time.
 pub(crate) struct Monitor {
     started: OnceLock<(Member, Site)>,
     is_stopping: AtomicBool,

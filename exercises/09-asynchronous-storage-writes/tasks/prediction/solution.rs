@@ -15,7 +15,7 @@
 pub struct Prediction {
     /// When the leader knows that the command is committed.
     pub committed: u64,
-    /// When the first state machine applies it, on any node.
+    /// When the command is first applied, on any node.
     pub first_applied: u64,
     /// When the client gets its answer from node 1.
     pub answered: u64,
@@ -28,9 +28,9 @@ pub fn predict() -> Prediction {
     Prediction {
         // Three of five disks have finished: those of nodes 2, 3 and 4.
         committed: 30,
-        // Nodes 2 to 4 have it on their disks, and learn at once that it is committed.
+        // Nodes 2 to 4 have the entry on their disks, and learn at once that it is committed.
         first_applied: 30,
-        // Node 1 applies an entry only once it is on its own disk.
+        // Node 1 applies an entry only after its own disk has stored the entry.
         answered: 50,
         // 50 ms for the leader's write, then 20 ms until nodes 2 and 3 complete the majority.
         answered_synchronously: 70,

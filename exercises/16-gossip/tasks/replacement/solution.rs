@@ -37,7 +37,7 @@ pub fn replacement(voters: &[Member], learners: &[Member]) -> Option<(u64, u64)>
     let is_lost = |member: &&Member| matches!(member.health, Health::Lost);
     let lost = voters.iter().find(is_lost)?;
     let is_ready = |member: &&Member| matches!(member.health, Health::Ready);
-    // The old voters must commit the change. The new ones then have one more ready member.
+    // The old voters must commit the change. After it, one more voter is ready.
     let ready = voters.iter().filter(is_ready).count();
     if 2 * ready <= voters.len() {
         return None;

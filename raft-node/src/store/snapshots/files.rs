@@ -72,7 +72,7 @@ impl<D: Directory> SnapshotFiles<D> {
     }
 }
 
-/// An open snapshot whose head was read.
+/// An open snapshot file whose head has already been read.
 struct Opened<F> {
     head: Head,
     length: u64,
@@ -363,9 +363,9 @@ mod tests {
         let mut bytes = Vec::new();
         let read = files
             .open(info)
-            .expect("it is there")
+            .expect("the snapshot exists")
             .read_to_end(&mut bytes);
-        read.expect("it is whole");
+        read.expect("the snapshot is intact");
         bytes
     }
 
@@ -377,11 +377,14 @@ mod tests {
     fn snapshots_round_trip_and_the_newest_is_found() {
         let directory = SimulatedDirectory::new();
         let files = SnapshotFiles::new(directory.clone());
-        assert_eq!(files.newest().expect("it lists"), None);
+        assert_eq!(files.newest().expect("listing works"), None);
         let empty = make(&files, 5, &[]).expect("the disk works");
         let newest = make(&files, 40, &large()).expect("the disk works");
         let files = SnapshotFiles::new(directory.after_crash(Fate::Lost));
-        assert_eq!(files.newest().expect("it lists").as_ref(), Some(&newest));
+        assert_eq!(
+            files.newest().expect("listing works").as_ref(),
+            Some(&newest)
+        );
         assert_eq!(state(&files, &newest), large());
         assert_eq!(state(&files, &empty), []);
         files.remove_before(40).expect("the disk works");
@@ -397,7 +400,10 @@ mod tests {
             directory.fail_after(operations);
             let new = make(&files, 9, &large());
             let files = SnapshotFiles::new(directory.after_crash(Fate::Lost));
-            let found = files.newest().expect("it lists").expect("one is there");
+            let found = files
+                .newest()
+                .expect("listing works")
+                .expect("a snapshot exists");
             match new {
                 Ok(new) => assert_eq!((state(&files, &new), found), (large(), new)),
                 Err(_) => assert_eq!((state(&files, &old), found), (b"old".to_vec(), old)),
@@ -411,7 +417,7 @@ mod tests {
         let files = SnapshotFiles::new(directory.clone());
         let info = make(&files, 7, b"a short state").expect("the disk works");
         let name = name(info.index, info.id);
-        let whole = directory.read(&name).expect("it is there");
+        let whole = directory.read(&name).expect("the file exists");
         for at in 0..whole.len() {
             let mut changed = whole.clone();
             changed[at] ^= 4;
@@ -433,7 +439,7 @@ mod tests {
         let (ours, theirs) = (SimulatedDirectory::new(), SimulatedDirectory::new());
         let (from, to) = (SnapshotFiles::new(ours), SnapshotFiles::new(theirs.clone()));
         let info = make(&from, 7, &large()).expect("the disk works");
-        let sent = from.send(&info).expect("it is there");
+        let sent = from.send(&info).expect("the snapshot exists");
         from.remove_before(100).expect("the disk works");
 
         let mut moved = 0;
@@ -445,20 +451,21 @@ mod tests {
             for _ in 0..50 {
                 let read = from
                     .read_sent(&sent, &mut piece, moved)
-                    .expect("it is held");
+                    .expect("the file is still open");
                 to.write_received(&mut received, &piece[..read])
                     .expect("the disk works");
                 moved += read as u64;
             }
             if moved == info.length {
-                to.finish_received(received).expect("it is whole");
+                to.finish_received(received)
+                    .expect("the snapshot is intact");
                 break;
             }
             interruptions += 1;
         }
         assert!(interruptions > 2);
         let to = SnapshotFiles::new(theirs.after_crash(Fate::Lost));
-        assert_eq!(to.newest().expect("it lists").as_ref(), Some(&info));
+        assert_eq!(to.newest().expect("listing works").as_ref(), Some(&info));
         assert_eq!(state(&to, &info), large());
     }
 
@@ -467,9 +474,11 @@ mod tests {
         let directory = SimulatedDirectory::new();
         let files = SnapshotFiles::new(directory);
         let info = make(&files, 7, b"state").expect("the disk works");
-        let sent = files.send(&info).expect("it is there");
+        let sent = files.send(&info).expect("the snapshot exists");
         let mut bytes = vec![0; 1000];
-        let length = files.read_sent(&sent, &mut bytes, 0).expect("it is held");
+        let length = files
+            .read_sent(&sent, &mut bytes, 0)
+            .expect("the file is still open");
         bytes[length - 10] ^= 1;
         let (mut received, _) = files.receive(&info).expect("the disk works");
         files

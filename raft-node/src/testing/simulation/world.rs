@@ -296,7 +296,7 @@ impl World {
         }
     }
 
-    /// Does all work that the node has now.
+    /// Does all of the node's pending work.
     fn work(&mut self, id: NodeId) -> Result<(), Stopped> {
         let (now, step) = (self.now, self.step);
         let mut messages = Vec::new();
@@ -415,7 +415,7 @@ impl World {
         }
         let operation = self.history.begin(is_read, self.step);
         let mut command = Vec::new();
-        codec::encode_into(&operation, &mut command).map_err(|_| "a number is small")?;
+        codec::encode_into(&operation, &mut command).map_err(|_| "cannot encode the command")?;
         self.with(id, life, |running| {
             if is_read {
                 running.core.read(operation, TIMEOUT);

@@ -77,12 +77,20 @@ fn commands_that_arrive_during_a_sync_share_the_next_one() -> Done {
     cluster.tick(1)?;
     cluster.settle()?;
     assert_eq!(cluster.machine(2)?.0, 61, "the others are a majority");
-    assert_eq!(cluster.answer(first), None, "node 1 has not stored it");
+    assert_eq!(
+        cluster.answer(first),
+        None,
+        "node 1 has not stored the entry"
+    );
 
     assert_eq!(cluster.end_sync(1)?.len(), 1);
     cluster.settle()?;
     assert_eq!(cluster.answer(first), Some(&Ok(11)));
-    assert_eq!(cluster.answer(later[0]), None, "it was not in that sync");
+    assert_eq!(
+        cluster.answer(later[0]),
+        None,
+        "the sync did not include this entry"
+    );
     assert_eq!(cluster.end_sync(1)?.len(), 2);
     cluster.settle()?;
     assert_eq!(cluster.answer(later[1]), Some(&Ok(61)));

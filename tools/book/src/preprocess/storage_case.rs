@@ -242,7 +242,7 @@ mod tests {
                 for other in &drawing.texts[number + 1..] {
                     assert!(
                         !overlap(&area, &other.area()),
-                        "{name}: {text:?} lies on {other:?}"
+                        "{name}: {text:?} overlaps {other:?}"
                     );
                 }
             }

@@ -97,7 +97,7 @@ mod tests {
     #[test]
     fn it_ends_with_a_whole_word() {
         let main = format!("<p>{}</p>", "word ".repeat(100));
-        let text = of(&main).expect("a text");
+        let text = of(&main).expect("the page has a description");
         assert!(text.chars().count() <= MAX_CHARACTERS, "{text}");
         assert!(text.ends_with("word…"), "{text}");
     }

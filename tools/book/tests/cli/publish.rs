@@ -24,7 +24,7 @@ fn file(book: &Book, name: &str) -> String {
     let mut text = String::new();
     let mut archive = archive(book);
     let mut file = archive.by_name(name).expect(name);
-    file.read_to_string(&mut text).expect("a text");
+    file.read_to_string(&mut text).expect("the file is text");
     text
 }
 

@@ -47,7 +47,7 @@ impl Server {
             stream,
             "GET {path} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n"
         )
-        .expect("to ask");
+        .expect("to send the request");
         stream
     }
 
@@ -178,6 +178,6 @@ fn ctrl_c_ends_the_server_with_exit_code_0() {
         .output()
         .expect("to send a signal");
     assert!(kill.status.success(), "{}", Said::from(&kill));
-    let status = server.child.wait().expect("the server's end");
+    let status = server.child.wait().expect("the server exits");
     assert_eq!(status.code(), Some(0));
 }

@@ -34,7 +34,7 @@ fn graded(tiny: &Tiny, words: &str) -> (String, Value) {
 fn first_task(scores: &Value, student: &str) -> (u64, String) {
     let students = scores["students"].as_array().expect("students");
     let its = students.iter().find(|it| it["student"] == student);
-    let task = &its.expect("the student")["tasks"][0];
+    let task = &its.expect("the student has scores")["tasks"][0];
     let claims = task["claims"].as_array().expect("claims").iter();
     let whys = claims.chain([task]).filter_map(|it| it["why"].as_str());
     (
@@ -280,16 +280,19 @@ fn ctrl_c_loses_no_scores() {
     let mut grading = tiny
         .command("grade class --limit 600")
         .spawn()
-        .expect("it runs");
+        .expect("the grader starts");
     let began = Instant::now();
     while !tiny.path("class/scores.json").exists() {
         assert!(began.elapsed() < TIMEOUT, "there are no scores");
-        assert!(grading.try_wait().expect("a process").is_none(), "it ended");
+        assert!(
+            grading.try_wait().expect("a process").is_none(),
+            "the grader exited early"
+        );
         std::thread::sleep(Duration::from_millis(20));
     }
     let pid = Pid::from_raw(grading.id().try_into().expect("a process id"));
-    kill_process(pid.expect("a process id"), Signal::INT).expect("it runs");
-    assert_eq!(grading.wait().expect("it ends").code(), Some(130));
+    kill_process(pid.expect("a process id"), Signal::INT).expect("the grader is running");
+    assert_eq!(grading.wait().expect("the grader exits").code(), Some(130));
     let scores: Value = serde_json::from_str(&tiny.read("class/scores.json")).expect("JSON");
     assert_eq!(first_task(&scores, "anna").0, 2);
     assert_eq!(scores["is_complete"], false);

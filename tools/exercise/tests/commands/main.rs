@@ -335,7 +335,7 @@ fn a_solution_is_not_shown_by_accident() {
     tiny.write(FILE, RIGHT);
     tiny.run("check 01.1");
     let (code, said) = tiny.run("solution 01.1");
-    assert_eq!(code, 0, "no question after the task is done: {said}");
+    assert_eq!(code, 0, "a finished task needs no confirmation: {said}");
 }
 
 #[test]
@@ -378,7 +378,7 @@ fn the_error_for_an_unknown_task_lists_the_known_ones() {
     }
     let elsewhere = tempfile::tempdir().expect("a folder");
     let there = tiny.command("list").current_dir(elsewhere.path()).output();
-    assert_eq!(there.expect("it runs").status.code(), Some(2));
+    assert_eq!(there.expect("the command runs").status.code(), Some(2));
 }
 
 #[test]

@@ -36,7 +36,7 @@ fn the_copy_has_what_a_class_needs_and_nobody_s_answers() {
     for name in ["submissions", "exercises/.progress", "target", "empty"] {
         assert!(!tiny.path("copy").join(name).exists(), "{name}");
     }
-    assert_eq!(tiny.read(FILE), RIGHT, "the answer itself stays");
+    assert_eq!(tiny.read(FILE), RIGHT, "the original answer is kept");
 }
 
 #[test]

@@ -167,7 +167,7 @@ impl Tiny {
             status,
             stdout,
             stderr,
-        } = self.command(words).output().expect("it runs");
+        } = self.command(words).output().expect("the command runs");
         let said = [stdout, stderr].concat();
         (
             status.code().expect("an exit code"),

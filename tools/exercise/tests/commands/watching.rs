@@ -23,7 +23,10 @@ struct Watch {
 impl Watch {
     fn start(tiny: &Tiny) -> Self {
         let mut command = tiny.command("watch 01.1");
-        let mut child = command.stdout(Stdio::piped()).spawn().expect("it runs");
+        let mut child = command
+            .stdout(Stdio::piped())
+            .spawn()
+            .expect("`watch` starts");
         let mut stdout = child.stdout.take().expect("a pipe");
         let (send, pieces) = mpsc::channel();
         thread::spawn(move || {
@@ -53,7 +56,7 @@ impl Watch {
             {
                 Ok(piece) => self.said += &piece,
                 Err(RecvTimeoutError::Timeout | RecvTimeoutError::Disconnected) => {
-                    panic!("it does not say {words:?}:\n{}", self.said)
+                    panic!("the output lacks {words:?}:\n{}", self.said)
                 }
             }
         }
@@ -84,7 +87,7 @@ fn each_save_is_checked_until_ctrl_c() {
     watch.wait_for("Watching");
     let pid = i32::try_from(watch.child.id()).expect("a process id");
     let pid = Pid::from_raw(pid).expect("a process id");
-    kill_process(pid, Signal::INT).expect("it runs");
-    let status = watch.child.wait().expect("it ends");
+    kill_process(pid, Signal::INT).expect("`watch` is running");
+    let status = watch.child.wait().expect("`watch` exits");
     assert_eq!(status.code(), Some(0));
 }

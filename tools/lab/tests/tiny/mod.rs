@@ -20,7 +20,7 @@ fn main() {
     let args: Vec<String> = std::env::args().collect();
     let after = |name: &str| args.iter().position(|it| it == name).map(|at| args[at + 1].clone());
     let seeds = after("--seeds").expect("seeds");
-    let (first, last) = seeds.split_once("..").expect("two");
+    let (first, last) = seeds.split_once("..").expect("the seeds are a range");
     let [first, last] = [first, last].map(|it| it.parse::<u32>().expect("a number"));
     if raft_kernel::VOTES == 9 && first <= 3 && 3 <= last {
         loop {
@@ -119,7 +119,7 @@ pub(crate) fn finish(command: &mut Command) -> (i32, String) {
         status,
         stdout,
         stderr,
-    } = command.output().expect("it runs");
+    } = command.output().expect("`cargo lab` runs");
     let said = String::from_utf8_lossy(&[stdout, stderr].concat()).into_owned();
     (status.code().expect("an exit code"), said)
 }

@@ -58,7 +58,7 @@ fn next(random: &mut Random, state: &Value) -> Value {
         0 => json!(1),
         count => messages[usize::try_from(random.below(count)).expect("a position")]["id"].clone(),
     };
-    let now = state["now"].as_u64().expect("a time");
+    let now = state["now"].as_u64().expect("`now` is a number");
     let to = if random.below(2) == 0 {
         json!("leader")
     } else {

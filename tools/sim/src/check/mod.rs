@@ -62,8 +62,8 @@ pub(crate) struct Checks {
     pub(crate) changes: u64,
 }
 
-/// The index and the term of a cluster's initial snapshot. If the cluster starts with the entries
-/// that `bootstrap` creates instead of a snapshot, this is the term of those entries.
+/// The index and the term of a cluster's initial snapshot. If the cluster instead starts with the
+/// entries that `bootstrap` creates, this is the term of those entries.
 pub(crate) const FOUNDED: Index = 1;
 
 /// Returns the entries that the founding members write with the engine's `bootstrap`.

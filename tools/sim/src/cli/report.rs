@@ -12,7 +12,7 @@ use crate::run::{RunOptions, run};
 use crate::shrink::shrink;
 use crate::story::trace;
 
-/// The approximate step budget for shrinking a failure, which amounts to about a second.
+/// The approximate step budget for shrinking a failure. This many steps take about a second.
 const MAX_STEPS: u64 = 2_000_000;
 
 /// The maximum length of a printed link in characters. Many programs cannot handle longer links.

@@ -284,9 +284,9 @@ impl World<'_> {
         })
     }
 
-    /// Returns `true` if the result is known for every request that was appended to a log. When a
-    /// node applies a different entry at a request's index, it learns that the request was lost. If
-    /// the leader's log is too short to reach that index, this function adds entries.
+    /// Returns `true` if the result is known for every request that was appended to a log. A node
+    /// learns that a request was lost only when it applies a different entry at the request's
+    /// index. So if the leader's log does not reach that index, this function adds entries.
     fn no_append_waits(&mut self) -> Result<bool, Violation> {
         let members = self.members_now();
         let waits = (0..CLIENT).filter_map(|client| {

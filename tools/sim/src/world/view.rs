@@ -50,11 +50,11 @@ pub struct NodeView {
     pub snapshot: Index,
     /// The last entries of the log.
     pub log: Vec<EntryView>,
-    /// The values of the state machine.
+    /// The values of the state machine's registers.
     pub registers: Registers,
 }
 
-/// The values of the state machine.
+/// The values of the state machine's registers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 pub struct Registers {
     /// The first register.

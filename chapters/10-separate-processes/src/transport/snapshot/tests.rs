@@ -43,10 +43,10 @@ fn is_refusal(received: &Received) -> bool {
 fn a_snapshot_much_larger_than_a_frame_arrives_completely() {
     for size in [0, 1, PIECE, PIECE + 1, 20 * PIECE, 100 * PIECE + 7] {
         let data: Vec<u8> = (0..size)
-            .map(|at| u8::try_from(at % 251).expect("small"))
+            .map(|at| u8::try_from(at % 251).expect("the value fits"))
             .collect();
         let sent = message(data);
-        let mut sending = Sending::new(1, sent.clone()).expect("not too large");
+        let mut sending = Sending::new(1, sent.clone()).expect("the snapshot fits");
         let mut assembly = assembly();
         let arrived = loop {
             let frame = sending.next().expect("the window opens again");
@@ -67,7 +67,7 @@ fn a_snapshot_much_larger_than_a_frame_arrives_completely() {
 
 #[test]
 fn the_sender_waits_for_the_receiver() {
-    let mut sending = Sending::new(1, message(vec![0; 20 * PIECE])).expect("not too large");
+    let mut sending = Sending::new(1, message(vec![0; 20 * PIECE])).expect("the snapshot fits");
     let mut frames = 0;
     while sending.next().is_some() {
         frames += 1;
@@ -94,7 +94,7 @@ fn an_announced_length_allocates_nothing_and_has_a_limit() {
         received,
         Received::Answer(SnapshotFrame::Arrived { length: 0, .. })
     ));
-    let current = assembly.current.as_ref().expect("it has begun");
+    let current = assembly.current.as_ref().expect("a transfer has begun");
     assert_eq!(current.data.capacity(), 0);
 }
 
@@ -126,7 +126,7 @@ fn a_snapshot_that_is_too_large_is_not_sent() {
 
 #[test]
 fn an_answer_to_an_earlier_transfer_is_ignored() {
-    let mut sending = Sending::new(7, message(vec![0; 10])).expect("not too large");
+    let mut sending = Sending::new(7, message(vec![0; 10])).expect("the snapshot fits");
     let old = SnapshotFrame::Arrived {
         transfer: 6,
         length: 10,

@@ -70,7 +70,7 @@ fn allocated_to_decode(bytes: &[u8]) -> u64 {
 #[test]
 fn encoded_values_can_be_decoded() {
     for frame in frames() {
-        let bytes = encode(&frame).expect("it is small");
+        let bytes = encode(&frame).expect("the frame is small");
         assert_eq!(decode(&bytes), Ok(frame));
     }
 }
@@ -78,7 +78,7 @@ fn encoded_values_can_be_decoded() {
 #[test]
 fn missing_or_additional_bytes_are_malformed() {
     for frame in frames() {
-        let bytes = encode(&frame).expect("it is small");
+        let bytes = encode(&frame).expect("the frame is small");
         for end in 0..bytes.len() {
             assert_eq!(decode::<Frame>(&bytes[..end]), Err(Malformed), "{frame:?}");
         }
@@ -100,7 +100,7 @@ fn values_that_are_too_large_are_not_encoded() {
 /// The format is part of the protocol, so other libraries must be able to read it.
 #[test]
 fn the_format_is_fixed_width_and_little_endian() {
-    let bytes = encode(&Proposal::Command(Bytes::from_static(b"ab"))).expect("it is small");
+    let bytes = encode(&Proposal::Command(Bytes::from_static(b"ab"))).expect("the value fits");
     // The variant as `u32`, the length as `u64`, and the bytes.
     assert_eq!(bytes, [0, 0, 0, 0, 2, 0, 0, 0, 0, 0, 0, 0, b'a', b'b']);
 }
@@ -109,7 +109,7 @@ fn the_format_is_fixed_width_and_little_endian() {
 #[test]
 fn hostile_lengths_are_refused_without_allocating_for_them() {
     for frame in frames() {
-        let bytes = encode(&frame).expect("it is small");
+        let bytes = encode(&frame).expect("the frame is small");
         for at in 0..bytes.len().saturating_sub(8) {
             for length in [u64::MAX, 1 << 60, 1 << 40, 1 << 31, (1 << 20) - 1, 1 << 20] {
                 let mut bytes = bytes.clone();
@@ -137,7 +137,7 @@ fn the_frame_with_the_most_values_stays_within_the_limit() {
         term: 0,
         body,
     });
-    let bytes = encode(&frame).expect("it just fits");
+    let bytes = encode(&frame).expect("the frame is just within the limit");
     let allocated = allocated_to_decode(&bytes);
     assert!(allocated < 2 * ALLOCATION_LIMIT, "{allocated} bytes");
 }
@@ -155,7 +155,7 @@ proptest! {
         which in 0_usize..5,
         changes in prop::collection::vec((any::<prop::sample::Index>(), any::<u8>()), 1..8),
     ) {
-        let mut bytes = encode(&frames()[which]).expect("it is small");
+        let mut bytes = encode(&frames()[which]).expect("the frame is small");
         for (at, byte) in changes {
             let at = at.index(bytes.len());
             bytes[at] = byte;

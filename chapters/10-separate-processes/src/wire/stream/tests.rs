@@ -9,12 +9,12 @@ const PIPE: usize = 1 << 20;
 async fn frames_arrive_however_the_bytes_are_split() {
     let mut writer = FrameWriter::new(Vec::new());
     for _ in 0..3 {
-        writer.add(&Frame::Ping).expect("it is small");
+        writer.add(&Frame::Ping).expect("a ping is small");
     }
     let bytes = writer.buffer.clone();
     let (mut near, far) = duplex(1);
     tokio::spawn(async move {
-        near.write_all(&bytes).await.expect("it is read");
+        near.write_all(&bytes).await.expect("the pipe is open");
     });
     let mut reader = FrameReader::new(far);
     for _ in 0..3 {
@@ -30,11 +30,11 @@ async fn frames_arrive_however_the_bytes_are_split() {
 async fn an_interrupted_reader_continues_without_losing_data() {
     let (near, far) = duplex(PIPE);
     let (mut writer, mut reader) = (FrameWriter::new(near), FrameReader::new(far));
-    writer.add(&Frame::Ping).expect("it is small");
+    writer.add(&Frame::Ping).expect("a ping is small");
     let bytes = std::mem::take(&mut writer.buffer);
     for byte in bytes {
         let soon = timeout(Duration::from_millis(1), reader.next::<Frame>());
-        assert!(soon.await.is_err(), "it is not complete yet");
+        assert!(soon.await.is_err(), "the frame is not complete yet");
         writer.buffer.push(byte);
         writer.flush().await.expect("there is room");
     }
@@ -45,7 +45,7 @@ async fn an_interrupted_reader_continues_without_losing_data() {
 async fn a_length_over_the_limit_is_refused_immediately() {
     for announced in [codec::MAX_BYTES + 1, u32::MAX as usize] {
         let (mut near, far) = duplex(PIPE);
-        let announced = u32::try_from(announced).expect("it fits");
+        let announced = u32::try_from(announced).expect("the length fits in a u32");
         near.write_all(&announced.to_le_bytes())
             .await
             .expect("there is room");
@@ -82,7 +82,7 @@ async fn a_frame_that_arrives_byte_by_byte_times_out_too() {
 #[tokio::test(start_paused = true)]
 async fn an_announced_length_allocates_no_memory() {
     let (mut near, far) = duplex(PIPE);
-    let announced = u32::try_from(codec::MAX_BYTES).expect("it fits");
+    let announced = u32::try_from(codec::MAX_BYTES).expect("the length fits in a u32");
     near.write_all(&announced.to_le_bytes())
         .await
         .expect("there is room");

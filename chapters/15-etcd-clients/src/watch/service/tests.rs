@@ -32,7 +32,11 @@ impl Server {
     }
 
     async fn write(&self, command: Command) -> Revision {
-        self.member.write(command).await.expect("it is applied").0
+        self.member
+            .write(command)
+            .await
+            .expect("the write succeeds")
+            .0
     }
 
     async fn put(&self, key: &'static str, value: &'static str) -> Revision {
@@ -67,7 +71,7 @@ impl Server {
         let answers = client.watch(ReceiverStream::new(stream)).await;
         Connection {
             requests: Some(requests),
-            answers: answers.expect("it is accepted").into_inner(),
+            answers: answers.expect("the stream opens").into_inner(),
         }
     }
 }
@@ -114,7 +118,7 @@ fn watch(key: &'static str, start_revision: Revision) -> WatchCreateRequest {
 
 /// The id, and the type, key, value and revision of each event.
 fn events(answer: &WatchResponse) -> (WatchId, Vec<(i32, &str, &str, Revision)>) {
-    let text = |bytes| std::str::from_utf8(bytes).expect("it is text");
+    let text = |bytes| std::str::from_utf8(bytes).expect("the bytes are UTF-8");
     let events = answer.events.iter().map(|event| {
         let kv = event.kv.as_ref().expect("an event has a key");
         (

@@ -51,8 +51,8 @@ pub fn skips_too_little() -> Vec<Operation> {
     vec![
         append(&[(1, 1), (2, 1)]),
         Operation::CreateSnapshot(2),
-        // Both entries are in the snapshot and still in the log. The correct storage skips this
-        // one.
+        // Both entries are in the snapshot and still in the log. The correct storage skips the
+        // next append.
         append(&[(1, 1)]),
         Operation::Term(2),
     ]

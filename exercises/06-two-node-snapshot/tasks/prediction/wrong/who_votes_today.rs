@@ -35,7 +35,7 @@ pub fn predict() -> Prediction {
         commands: vec![10, 20, 30],
         // Node 3 must know who votes.
         voters: vec![1, 2, 3],
-        // 40, and the changes that add node 2 and node 3.
+        // The command 40, and the changes that add node 2 and node 3.
         log: vec![6, 7, 8],
     }
 }

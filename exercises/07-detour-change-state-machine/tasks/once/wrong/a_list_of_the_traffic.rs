@@ -57,7 +57,7 @@ impl<M: StateMachine> StateMachine for Once<M> {
     }
 
     fn snapshot(&self) -> Vec<u8> {
-        // Which client asked is not part of the state.
+        // The record of who sent each command is not part of the state.
         self.machine.snapshot()
     }
 

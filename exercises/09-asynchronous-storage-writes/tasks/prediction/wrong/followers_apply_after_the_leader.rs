@@ -15,7 +15,7 @@
 pub struct Prediction {
     /// When the leader knows that the command is committed.
     pub committed: u64,
-    /// When the first state machine applies it, on any node.
+    /// When the command is first applied, on any node.
     pub first_applied: u64,
     /// When the client gets its answer from node 1.
     pub answered: u64,

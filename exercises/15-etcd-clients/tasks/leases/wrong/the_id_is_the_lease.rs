@@ -1,4 +1,4 @@
-//! Mistakes a new lease for an old one with the same id.
+//! Confuses a new lease with an old one with the same id.
 
 use std::collections::BTreeSet;
 

@@ -1,4 +1,4 @@
-//! Mistakes alphabetical order for the order of arrival.
+//! Confuses alphabetical order with the order of arrival.
 
 /// The key of a client that wants the lock.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -45,7 +45,7 @@ pub struct Prediction {
 pub fn predict() -> Prediction {
     Prediction {
         from_now: Some(1),
-        // It reports what comes after revision 4.
+        // The watch reports what comes after revision 4.
         from_next: Some(2),
         from_read: Some(3),
         compacted: None,

@@ -177,7 +177,7 @@ mod tests {
         let lines = "# title: A <b>\n# x: clients\n# y: a second\n# note: n\n# command: c\n\
                      clients,slow,quick\n1,227,398\n2,440,528\n64,13008,15194\n";
         let lines: Vec<String> = lines.lines().map(str::to_owned).collect();
-        let data = Data::parse(&lines).expect("a sound file");
+        let data = Data::parse(&lines).expect("the data is valid");
         draw(&data).to_svg(&data.title, &data.in_words())
     }
 

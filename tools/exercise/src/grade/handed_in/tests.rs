@@ -249,7 +249,7 @@ fn one_of_several_versions_is_graded_and_the_others_are_named() {
     );
     let [graded, unreadable, note] = &told(&[("ready_loop.rs", ""), ("ready_loop2.rs", &one)])[..]
     else {
-        panic!("a student and two notes");
+        panic!("expected one student and two notes");
     };
     assert_eq!(graded, "anna: 01.2=ready_loop2.rs");
     assert_eq!(unreadable, "ready_loop.rs cannot be graded: it is empty");
