@@ -85,7 +85,7 @@ fn what_it_holds_after_step_4() {
         predicted == seen,
         "You predict {predicted:?} after step 4, but the log is different. Where does the snapshot \
          end by then? Everything in it is committed and can never be replaced. So an append skips \
-         it, and if nothing is written, nothing is removed."
+         those entries. If it skips all of its entries, the log stays as it is."
     );
 }
 
