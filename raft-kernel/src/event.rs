@@ -178,7 +178,7 @@ impl fmt::Display for Event {
             Event::IgnoredCandidate { candidate } => {
                 write!(
                     f,
-                    "ignored candidate {candidate}, because the leader is still active"
+                    "ignored candidate {candidate}, because it has recently heard from a leader"
                 )
             }
             Event::LearnedCommit { from, index } => {

@@ -64,8 +64,8 @@ struct Cli {
     #[arg(long, exclusive = true)]
     demo: bool,
 
-    /// Benchmark three nodes on this machine, and print a table as CSV. Each run sends N proposals
-    /// to the leader or to a follower: 1, 16 or 256 at a time
+    /// Benchmark three nodes on this machine, print a table as CSV, and exit. Each run sends N
+    /// proposals to the leader or to a follower: 1, 16 or 256 at a time
     #[arg(long, value_name = "N", exclusive = true,
           value_parser = clap::value_parser!(u64).range(1..=bench::MOST_PROPOSALS))]
     bench: Option<u64>,

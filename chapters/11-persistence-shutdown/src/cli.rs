@@ -116,8 +116,9 @@ struct Cli {
     #[arg(long)]
     stop_at_end: bool,
 
-    /// Benchmark three nodes with files in a temporary directory, and print a table as CSV. Each
-    /// run sends N proposals to the leader or to a follower: 1, 16 or 256 at a time
+    /// Benchmark three nodes on this machine with files in a temporary directory, print a table as
+    /// CSV, and exit. Each run sends N proposals to the leader or to a follower: 1, 16 or 256 at a
+    /// time
     #[arg(long, value_name = "N", exclusive = true,
           value_parser = clap::value_parser!(u64).range(1..=MOST_PROPOSALS))]
     bench: Option<u64>,

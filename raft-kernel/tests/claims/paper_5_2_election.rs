@@ -225,7 +225,11 @@ fn a_candidate_becomes_the_leader_only_after_its_own_vote_is_stored() {
     let mut network = Network::with(3, asynchronous);
     network.server(1).holds_appends = true;
     network.campaign(1);
-    assert_eq!(network.role(1), Role::Candidate, "its vote is not stored");
+    assert_eq!(
+        network.role(1),
+        Role::Candidate,
+        "node 1 has both other votes, but its own is not stored"
+    );
     // Without the guard, the same votes would elect the node again after a crash.
     let votes = [2, 3].map(|from| message(from, 1, 2, vote(true)));
     network.server(1).start(MachineFate::Survived);

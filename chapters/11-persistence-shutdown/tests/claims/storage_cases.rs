@@ -139,7 +139,10 @@ fn a_snapshot_from_the_leader_is_in_the_file_when_the_write_returns() {
     };
     node.step(message).expect("the leader's message is valid");
     let ready = node.ready().expect("the node has a Ready");
-    assert!(ready.append.messages().count() > 0, "the node responds");
+    assert!(
+        ready.append.messages().count() > 0,
+        "the node acknowledges the snapshot"
+    );
     disk.write(&ready.append).expect("the file is writable");
     drop((node, disk));
 

@@ -47,7 +47,7 @@ impl Plan {
             _ => None,
         });
         if let Some(chance) = chances.flatten().find(|chance| *chance > 100) {
-            return Err(format!("a fault has a probability of {chance}%"));
+            return Err(format!("the probability of a fault cannot be {chance}%"));
         }
         let of_nodes = self.settings.nodes.iter().flat_map(|node| {
             let delays = [node.latency, node.write, node.apply, node.pause];
