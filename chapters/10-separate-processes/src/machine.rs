@@ -15,6 +15,8 @@ use crate::identity::Incarnation;
 use crate::wire::codec;
 
 /// The interface between the loop and the state machine.
+///
+/// The program uses only [`Sum`]. The trait lets tests substitute a sum with very large snapshots.
 pub trait StateMachine: Default + Send + 'static {
     /// Applies a committed command.
     ///
