@@ -75,7 +75,7 @@ fn only_flags_that_contradict_the_stored_data_are_refused() {
     assert!(output.ends_with("the sum is 10\n"), "{output}");
 }
 
-/// For example, a user reruns the first node's command in a second terminal, and then corrects it.
+/// A user may rerun the first node's command in a second terminal by mistake, and then correct it.
 #[test]
 fn a_node_without_a_cluster_accepts_other_flags_at_the_next_start() {
     let site = Site::new();

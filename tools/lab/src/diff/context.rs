@@ -18,8 +18,8 @@ struct Side<'a> {
 }
 
 impl<'a> Side<'a> {
-    /// Returns the unchanged lines of this side. If the other side has no changes, it consists of
-    /// exactly these lines, and `diff` omits it.
+    /// Returns the unchanged lines of this side. `diff` omits a side that has no changes, so the
+    /// omitted side is rebuilt from these lines.
     fn context(&self) -> VecDeque<(char, &'a str)> {
         let context = self.lines.iter().filter(|line| line.0 == ' ');
         context.copied().collect()

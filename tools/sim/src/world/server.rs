@@ -79,7 +79,7 @@ pub(super) struct Server {
     pub(super) crashes_in_write: Option<usize>,
     /// Whether the current write is overdue because the disk hangs.
     pub(super) waits_for_disk: bool,
-    /// With lease-based reads, the leader from which this node last heard. `None` after a
+    /// The leader from which this node last heard, if lease-based reads are on. `None` after a
     /// leadership transfer.
     pub(super) heard_leader: Option<HeardLeader>,
     /// Whether the next iteration of the loop is already scheduled.
