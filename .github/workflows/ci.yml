@@ -38,6 +38,7 @@ jobs:
       - uses: actions/checkout@v7
       - run: rustup update stable && rustup default stable
       - run: cargo test --locked
+      - run: cargo test --locked -p ch14-key-value-store
 
   oldest:
     # The minimum supported Rust version, as stated in Cargo.toml and the README.
@@ -48,3 +49,4 @@ jobs:
       - uses: actions/checkout@v7
       - run: rustup toolchain install 1.90 --profile minimal
       - run: cargo +1.90 test --locked
+      - run: cargo +1.90 test --locked -p ch14-key-value-store
