@@ -89,6 +89,8 @@ async fn a_lost_member_is_replaced_in_one_step() {
     one.propose(7).await.expect("all nodes are running");
     let lost = three.id();
     three.stop().await;
+    // The leader counts a node as reachable until it notices that the connection is closed.
+    until(&one, |status| !status.reachable.contains(&lost)).await;
 
     let refused = one
         .remove(two.id())
