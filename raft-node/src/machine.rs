@@ -100,6 +100,13 @@ pub trait Machine: Send + 'static {
         Ok((Self::new(), None))
     }
 
+    /// Called with the cluster's version before the first command, after a restore, and whenever
+    /// the version rises. Every node gets the call at the same place in the log, so the machine may
+    /// apply later commands by the rules of that version. A cluster starts at version 1.
+    fn set_cluster_version(&mut self, version: u32) {
+        let _ = version;
+    }
+
     /// Called after each batch of commands, before clients get their outputs and before the next
     /// read.
     fn end_batch(&mut self) -> io::Result<()> {

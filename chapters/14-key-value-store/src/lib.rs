@@ -65,4 +65,4 @@ pub use layer::Changes;
 pub use lease::Lease;
 pub use reader::{Reader, View};
 pub use snapshot::{bump_revision, snapshot_revision};
-pub use store::Store;
+pub use store::{CLUSTER_VERSION, Store};

@@ -30,6 +30,10 @@ impl Machine for Store {
         matches!(command, Command::Put(_))
     }
 
+    fn set_cluster_version(&mut self, version: u32) {
+        Store::set_cluster_version(self, version);
+    }
+
     // ANCHOR: image
     fn image(&self) -> io::Result<Image> {
         let image = snapshot::Image::new(self);

@@ -38,7 +38,12 @@ pub struct Store {
     pub(crate) note: Option<Vec<u8>>,
     /// The last compaction that is in the file.
     pub(crate) saved_compaction: Option<Revision>,
+    /// The version whose rules and formats are in effect.
+    pub(crate) cluster_version: u32,
 }
+
+/// The newest cluster version that this store understands.
+pub const CLUSTER_VERSION: u32 = 2;
 
 impl Store {
     pub(crate) fn new(
@@ -58,7 +63,14 @@ impl Store {
             new_leases: Vec::new(),
             failed: None,
             note,
+            cluster_version: CLUSTER_VERSION,
         }
+    }
+
+    /// Selects the rules by which later commands are applied. All replicas must change the version
+    /// at the same command. The default is [`CLUSTER_VERSION`].
+    pub fn set_cluster_version(&mut self, version: u32) {
+        self.cluster_version = version;
     }
 
     /// Executes a command. If an I/O error occurs, the next [`commit`](Store::commit) returns the

@@ -1,5 +1,6 @@
 //! A member of the cluster, as the services see it.
 
+use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::{Arc, MutexGuard, OnceLock};
 use std::time::Duration;
 
@@ -32,6 +33,7 @@ pub(crate) struct Shared {
     leader: watch::Receiver<Option<u64>>,
     clocks: SharedClocks,
     needs_token: NeedsToken,
+    version: Arc<AtomicU32>,
     renewals: Sender<Renewal>,
     peer_scheme: OnceLock<&'static str>,
 }
@@ -49,10 +51,11 @@ impl Member {
     /// Fails if the node has stopped.
     pub async fn new(node: Node<State>) -> Result<Self, Status> {
         let handles = node.read_stale(|state| {
-            let shared = (state.clocks(), state.needs_token());
+            let shared = (state.clocks(), state.needs_token(), state.version());
             (state.reader(), state.records(), shared)
         });
-        let (reader, records, (clocks, needs_token)) = handles.await.map_err(problem::failed)?;
+        let (reader, records, shared) = handles.await.map_err(problem::failed)?;
+        let (clocks, needs_token, version) = shared;
         let leadership = node.leadership();
         let (leads, leader) = watch::channel(leadership.borrow().leader);
         let (renewals, to_renew) = lease::renewals();
@@ -64,6 +67,7 @@ impl Member {
             leader,
             clocks,
             needs_token,
+            version,
             renewals,
             peer_scheme: OnceLock::new(),
         });
@@ -226,6 +230,12 @@ impl Member {
 
     pub(crate) fn peer_scheme(&self) -> &'static str {
         self.0.peer_scheme.get().unwrap_or(&"http")
+    }
+
+    /// The version that all members have agreed on, as of the last entry that this member has
+    /// applied. It never falls, so a command that needs this version is safe to propose.
+    pub fn cluster_version(&self) -> u32 {
+        self.0.version.load(Ordering::Relaxed)
     }
 
     /// The id of this member.

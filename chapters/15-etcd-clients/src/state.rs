@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use std::io::{self, Read};
 use std::path::Path;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 
 use bytes::Bytes;
 use ch14_key_value_store::{Reader, Store, api};
@@ -121,6 +121,8 @@ pub struct State {
     records: watch::Sender<Arc<Records>>,
     leases: Leases,
     needs_token: NeedsToken,
+    /// The cluster's version, as of the last applied entry.
+    version: Arc<AtomicU32>,
 }
 
 /// Whether authentication is enabled, as of the last command that a member has applied.
@@ -145,6 +147,7 @@ impl State {
         records: watch::Sender<Arc<Records>>,
         clocks: SharedClocks,
         needs_token: NeedsToken,
+        version: Arc<AtomicU32>,
     ) -> io::Result<Self> {
         let mut loaded = Records::new();
         let names = store.extra(NAMES).unwrap_or_default();
@@ -167,6 +170,7 @@ impl State {
             store,
             records,
             needs_token,
+            version,
         })
     }
 
@@ -188,6 +192,11 @@ impl State {
     /// Whether authentication is enabled.
     pub(crate) fn needs_token(&self) -> NeedsToken {
         self.needs_token.clone()
+    }
+
+    /// A handle that tracks the cluster's version.
+    pub(crate) fn version(&self) -> Arc<AtomicU32> {
+        Arc::clone(&self.version)
     }
 
     fn apply_to_store(&mut self, command: api::Command) -> api::Outcome {
@@ -255,6 +264,7 @@ impl Machine for State {
             records: watch::Sender::default(),
             leases: Leases::default(),
             needs_token: NeedsToken::default(),
+            version: Arc::new(AtomicU32::new(1)),
         }
     }
 
@@ -280,6 +290,11 @@ impl Machine for State {
         }
     }
 
+    fn set_cluster_version(&mut self, version: u32) {
+        self.store.set_cluster_version(version);
+        self.version.store(version, Ordering::Relaxed);
+    }
+
     fn image(&self) -> io::Result<Image> {
         self.store.image()
     }
@@ -295,6 +310,7 @@ impl Machine for State {
             watch::Sender::default(),
             SharedClocks::default(),
             NeedsToken::default(),
+            Arc::new(AtomicU32::new(1)),
         );
         Ok((state?, note))
     }
@@ -314,7 +330,7 @@ impl Machine for State {
     fn restore_over(self, from: &mut dyn Read) -> io::Result<Self> {
         let clocks = self.clocks();
         let store = Machine::restore_over(self.store, from)?;
-        State::with(store, self.records, clocks, self.needs_token)
+        State::with(store, self.records, clocks, self.needs_token, self.version)
     }
 }
 
