@@ -3,6 +3,16 @@
 
 mod access;
 mod backups;
+mod connections;
+mod damage;
+mod identity;
+mod inputs;
+mod limits;
 mod monitoring;
+mod permissions;
+mod small_disk;
+mod snapshots;
+mod space;
 mod support;
 mod upgrades;
+mod versions;

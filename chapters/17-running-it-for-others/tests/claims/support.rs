@@ -4,7 +4,7 @@ use std::fs::{self, File};
 use std::io;
 use std::net::TcpListener;
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Stdio};
+use std::process::{Child, Command, ExitStatus, Stdio};
 use std::time::{Duration, Instant};
 
 use ch15_etcd_clients::proto::etcdserverpb::kv_client::KvClient;
@@ -90,6 +90,7 @@ impl Sandbox {
             client,
             peer,
             metrics,
+            environment: Vec::new(),
             process: None,
             _guard: guard,
         }
@@ -130,6 +131,19 @@ impl Sandbox {
         members
     }
 
+    /// Prepares three members without TLS that have the same `--initial-cluster`.
+    pub(crate) fn listed(&self, options: &str) -> [Member; 3] {
+        let names = ["a", "b", "c"];
+        let mut members = names.map(|name| self.plain(name, options));
+        let list = names.iter().zip(&members);
+        let list = list.map(|(name, member)| format!("{name}=http://{}", member.peer));
+        let option = format!(" --initial-cluster {}", list.collect::<Vec<_>>().join(","));
+        for member in &mut members {
+            member.options += &option;
+        }
+        members
+    }
+
     /// Starts three members with TLS.
     pub(crate) async fn cluster(&self, options: &str) -> [Member; 3] {
         let first = self.member("a", options).await;
@@ -139,6 +153,14 @@ impl Sandbox {
             self.member("b", &join).await,
             self.member("c", &join).await,
         ]
+    }
+}
+
+/// Starts the members together, and waits until they can lose one of them.
+pub(crate) async fn start_all(members: &mut [Member; 3]) {
+    members.iter_mut().for_each(Member::spawn);
+    for member in members {
+        member.tolerates(1.0).await;
     }
 }
 
@@ -159,7 +181,8 @@ pub(crate) struct Member {
     pub(crate) peer: String,
     pub(crate) metrics: String,
     pub(crate) connections: Connections,
-    options: String,
+    pub(crate) options: String,
+    pub(crate) environment: Vec<(String, String)>,
     log: PathBuf,
     process: Option<Child>,
     _guard: TcpListener,
@@ -173,6 +196,7 @@ impl Member {
             .current_dir(self.log.parent().unwrap())
             .args(self.options.split_whitespace())
             .env("ETCD_LISTEN_METRICS_URLS", &self.metrics)
+            .envs(self.environment.iter().cloned())
             .stdout(Stdio::null())
             .stderr(log.unwrap());
         self.process = Some(command.spawn().unwrap());
@@ -198,12 +222,18 @@ impl Member {
 
     pub(crate) async fn stop(&mut self) {
         self.signal("TERM");
-        let process = self.process.as_mut().unwrap();
-        let status = until("the end of the process", async || {
-            process.try_wait().unwrap()
-        })
-        .await;
+        let status = self.exited().await;
         assert!(status.success(), "{status}");
+    }
+
+    /// The exit status, if the process has ended.
+    pub(crate) fn exit_status(&mut self) -> Option<ExitStatus> {
+        self.process.as_mut()?.try_wait().unwrap()
+    }
+
+    /// Waits until the process ends by itself.
+    pub(crate) async fn exited(&mut self) -> ExitStatus {
+        until("the end of the process", async || self.exit_status()).await
     }
 
     pub(crate) fn kill(&mut self) {

@@ -1,0 +1,1 @@
+//! Damaged data is never served, backed up or sent to a follower.

@@ -1,0 +1,1 @@
+//! One cluster has one identity, whatever is done to the directories and options.

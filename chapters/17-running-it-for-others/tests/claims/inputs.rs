@@ -1,0 +1,1 @@
+//! Files, variables and addresses, as people write them.

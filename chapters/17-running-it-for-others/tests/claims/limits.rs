@@ -1,0 +1,1 @@
+//! No request leaves a member unable to save or to start.

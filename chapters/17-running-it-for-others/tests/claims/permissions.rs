@@ -1,0 +1,1 @@
+//! Permissions hold across crashes and snapshots.

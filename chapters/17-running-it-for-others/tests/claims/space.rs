@@ -1,0 +1,1 @@
+//! The quota, backups and defragmentation, measured on the disk.

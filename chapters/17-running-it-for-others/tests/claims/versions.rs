@@ -1,0 +1,1 @@
+//! The members agree on a version before they use it.
