@@ -78,6 +78,13 @@ pub(crate) fn write<T: Serialize>(value: &T, to: &mut dyn Write) -> io::Result<(
     to.flush()
 }
 
+/// The size of a serialized value in bytes, or `usize::MAX` if it cannot be serialized.
+pub(crate) fn size<T: Serialize>(value: &T) -> usize {
+    let mut counter = bincode::enc::write::SizeWriter::default();
+    let counted = bincode::serde::encode_into_writer(value, &mut counter, LARGE);
+    counted.map_or(usize::MAX, |()| counter.bytes_written)
+}
+
 /// Reads a value of any size. Leaves the bytes after it unread.
 pub(crate) fn read<T: DeserializeOwned>(from: &mut dyn Read) -> io::Result<T> {
     let mut from = from;

@@ -1,6 +1,7 @@
 //! The traits for replicated state machines.
 
 use std::io::{self, Read, Write};
+use std::ops::RangeInclusive;
 use std::path::Path;
 
 use serde::Serialize;
@@ -55,6 +56,15 @@ pub trait Machine: Send + 'static {
     /// The result of a command, which the client receives.
     type Output: Serialize + DeserializeOwned + Clone + Send + 'static;
 
+    /// The *cluster versions* that this program understands. A cluster starts at version 1, and
+    /// rises to the newest version that all members support as soon as all are connected. It never
+    /// falls. A node whose program does not support the cluster's version is refused.
+    ///
+    /// Add a version whenever commands, outputs or snapshots change in a way that the previous
+    /// program cannot follow, and make the change depend on
+    /// [`set_cluster_version`](Machine::set_cluster_version).
+    const CLUSTER_VERSIONS: RangeInclusive<u32> = 1..=1;
+
     /// The state before the first command.
     fn new() -> Self;
 
@@ -100,9 +110,9 @@ pub trait Machine: Send + 'static {
         Ok((Self::new(), None))
     }
 
-    /// Called with the cluster's version before the first command, after a restore, and whenever
-    /// the version rises. Every node gets the call at the same place in the log, so the machine may
-    /// apply later commands by the rules of that version. A cluster starts at version 1.
+    /// Called with the cluster's version before the first command, before and after a restore, and
+    /// whenever the version rises. Every node gets the call at the same place in the log, so the
+    /// machine may apply later commands by the rules of that version.
     fn set_cluster_version(&mut self, version: u32) {
         let _ = version;
     }

@@ -118,7 +118,7 @@ fn apply_up_to<M: Machine>(
 
 fn apply<M: Machine>(replica: &mut Replica<M>, entry: &Entry) -> Result<(), StoreError> {
     // Pass no configuration, because it does not affect the state machine.
-    if let Effect::Unreadable = replica.apply(entry, None) {
+    if let Effect::Unreadable | Effect::Unsupported(_) = replica.apply(entry, None) {
         let why = format!("the command at entry {} cannot be decoded", entry.index);
         return Err(StoreError::new(why));
     }

@@ -1,6 +1,7 @@
 //! The store as a state machine of `raft-node`.
 
 use std::io::{self, Read};
+use std::ops::RangeInclusive;
 use std::path::Path;
 
 use raft_node::{Image, Machine};
@@ -8,11 +9,13 @@ use raft_node::{Image, Machine};
 use crate::api::{Command, Outcome};
 use crate::keeper::MAX_LAYERS;
 use crate::snapshot;
-use crate::store::Store;
+use crate::store::{CLUSTER_VERSION, Store};
 
 impl Machine for Store {
     type Command = Command;
     type Output = Outcome;
+
+    const CLUSTER_VERSIONS: RangeInclusive<u32> = 1..=CLUSTER_VERSION;
 
     fn new() -> Self {
         Store::in_memory()

@@ -6,12 +6,13 @@
 
 use std::collections::BTreeMap;
 use std::io::{self, Read};
+use std::ops::RangeInclusive;
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 
 use bytes::Bytes;
-use ch14_key_value_store::{Reader, Store, api};
+use ch14_key_value_store::{CLUSTER_VERSION, Reader, Store, api};
 use raft_node::{Image, Machine};
 use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
@@ -257,6 +258,8 @@ impl State {
 impl Machine for State {
     type Command = Command;
     type Output = Output;
+
+    const CLUSTER_VERSIONS: RangeInclusive<u32> = 1..=CLUSTER_VERSION;
 
     fn new() -> Self {
         State {

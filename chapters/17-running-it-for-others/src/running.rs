@@ -32,6 +32,8 @@ pub(crate) struct Plan {
     pub(crate) join: Option<String>,
     /// The options for gossip and repair, if they are enabled.
     pub(crate) gossip: Option<ch16_gossip::Args>,
+    /// The cluster's version does not rise above this one.
+    pub(crate) max_cluster_version: u32,
     pub(crate) access: Access,
     pub(crate) peer: Port,
     /// The addresses of the metrics ports.
@@ -79,7 +81,7 @@ pub(crate) async fn run(plan: Plan) -> Result<(), String> {
     let (server, gossip) = tokio::select! {
         biased;
         () = &mut ending => return Ok(()),
-        started = start(settings, plan.join, plan.gossip, &clients, peers.clone()) => started?,
+        started = start(settings, plan.join, plan.gossip, plan.max_cluster_version, &clients, peers.clone()) => started?,
     };
     server.member().set_peer_scheme(peers.scheme());
     monitor.set_started(&server);
@@ -120,6 +122,7 @@ async fn start(
     mut settings: Settings,
     join: Option<String>,
     gossip: Option<ch16_gossip::Args>,
+    max_cluster_version: u32,
     clients: &Connections,
     peers: Connections,
 ) -> Result<(Server, Option<Gossip>), String> {
@@ -132,9 +135,12 @@ async fn start(
         Some(gossip) => Some(gossip.prepare(&settings.directory, &settings.peers).await?),
         None => None,
     };
-    let starting = Server::start_with(Vec::new(), settings, |node| match &prepared {
-        Some(prepared) => prepared.configure(node).transport(peers),
-        None => node.transport(peers),
+    let starting = Server::start_with(Vec::new(), settings, |node| {
+        let node = node.max_cluster_version(max_cluster_version);
+        match &prepared {
+            Some(prepared) => prepared.configure(node).transport(peers),
+            None => node.transport(peers),
+        }
     });
     let server = starting.await?;
     let gossip = prepared.map(|prepared| prepared.run(server.member().node().clone()));

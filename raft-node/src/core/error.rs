@@ -32,6 +32,9 @@ pub enum Reason {
     TooMuch(usize),
     /// The session expired, because too many other sessions were used more recently.
     SessionEnded,
+    /// The command was applied while this node was far behind, and its output was too large to keep
+    /// until the node caught up.
+    OutputLost,
     /// The command was serialized, but its serialized form cannot be deserialized again.
     Unreadable,
     /// The request cannot be fulfilled. The field says why.
@@ -57,6 +60,9 @@ impl fmt::Display for Reason {
             }
             Reason::SessionEnded => {
                 f.write_str("the session expired while the command was pending")
+            }
+            Reason::OutputLost => {
+                f.write_str("the output was too large to keep until this node caught up")
             }
             Reason::Unreadable => {
                 f.write_str("the command cannot be decoded from its own encoding")

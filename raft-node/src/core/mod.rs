@@ -21,7 +21,7 @@ use raft_kernel::{
     Payload, RawNode, Role, Snapshot, SnapshotOutcome, Status, StorageWrites, Term,
 };
 
-use crate::replica::Effect;
+use crate::replica::{Effect, Envelope};
 use crate::store::{LogReader, SnapshotInfo};
 use crate::work::Members;
 pub use error::{Error, Reason};
@@ -141,6 +141,8 @@ pub(crate) struct Core<L: LogReader, W, R, O> {
     unneeded: Option<Unneeded>,
     /// The number of pending jobs that remove obsolete snapshots and entries.
     removals: u64,
+    /// The term, the version and the highest member id of the last proposal to raise the version.
+    proposed_version: Option<(Term, u32, NodeId)>,
 }
 
 impl<L: LogReader, W, R, O: Clone> Core<L, W, R, O> {
@@ -191,6 +193,7 @@ impl<L: LogReader, W, R, O: Clone> Core<L, W, R, O> {
             requested: None,
             unneeded: None,
             removals: 0,
+            proposed_version: None,
         })
     }
 
@@ -301,6 +304,22 @@ impl<L: LogReader, W, R, O: Clone> Core<L, W, R, O> {
             Change::AddVoter(id) => *id <= self.highest_id && !conf_state.contains(*id),
             Change::Remove(_) | Change::Update(_) => false,
         })
+    }
+
+    /// Proposes to raise the cluster's version, if this node is the leader and has not proposed the
+    /// same already. All members that this node knows must have asked for the version.
+    pub(crate) fn raise_version(&mut self, version: u32) -> Result<(), EngineError> {
+        let highest_id = self.highest_id;
+        let proposal = Some((self.term, version, highest_id));
+        if self.raft.role() != Role::Leader || self.proposed_version == proposal {
+            return Ok(());
+        }
+        let entry = Envelope::Version {
+            version,
+            highest_id,
+        };
+        let proposed = self.raft.propose(entry.encode());
+        ignore_refusal(proposed.map(|_| self.proposed_version = proposal))
     }
 
     /// Starts a leadership transfer.

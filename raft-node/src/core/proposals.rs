@@ -257,6 +257,11 @@ impl<W> Proposals<W> {
                     answers.push((waiting.ticket, Ok(output)));
                 }
             }
+            Effect::OutputLost { session, sequence } if self.session == Session::Open(session) => {
+                if let Some(waiting) = self.remove(sequence) {
+                    answers.push((waiting.ticket, Err(Error::Unknown(Reason::OutputLost))));
+                }
+            }
             Effect::Refused { session, .. } if self.session == Session::Open(session) => {
                 self.session_ended(answers);
             }

@@ -8,7 +8,7 @@ use raft_kernel::NodeId;
 
 use super::stores::{Files, Stores};
 use crate::machine::Machine;
-use crate::transport::{Tcp, Transport};
+use crate::transport::{Tcp, Transport, Versions};
 use crate::wal::WalSettings;
 use crate::work::{Limits, SaveRules};
 
@@ -29,6 +29,7 @@ pub struct Builder<M, T = Tcp, S = Files> {
     pub(super) stores: S,
     pub(super) saves: SaveRules,
     pub(super) kept_entries: u64,
+    pub(super) versions: Versions,
     machine: PhantomData<fn() -> M>,
 }
 
@@ -58,6 +59,7 @@ impl<M: Machine> Builder<M> {
                 },
             },
             kept_entries: 10_000,
+            versions: Versions::new(&M::CLUSTER_VERSIONS, None),
             machine: PhantomData,
         }
     }
@@ -99,6 +101,7 @@ impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
             patience: self.patience,
             saves: self.saves,
             kept_entries: self.kept_entries,
+            versions: self.versions,
             machine: PhantomData,
         }
     }
@@ -164,6 +167,14 @@ impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
     /// write.
     pub fn tick(mut self, tick: Duration) -> Self {
         self.tick = tick.max(Duration::from_millis(1));
+        self
+    }
+
+    /// Keeps the [cluster's version](Machine::CLUSTER_VERSIONS) from rising above `version` while
+    /// this node is a member, so that the members can still be rolled back to the previous program.
+    /// A version that is already higher stays as it is.
+    pub fn max_cluster_version(mut self, version: u32) -> Self {
+        self.versions = Versions::new(&M::CLUSTER_VERSIONS, Some(version));
         self
     }
 

@@ -342,6 +342,9 @@ where
         let addresses = addresses.map(|(id, member)| (*id, member.address.clone()));
         let addresses: BTreeMap<NodeId, String> = addresses.collect();
         self.links.set_members(addresses.clone());
+        if self.links.set_version(changed.version) {
+            tracing::info!("the cluster now uses version {}", changed.version);
+        }
         let _ = self.to_store.send(ToStore::Peers(addresses));
         self.shared.send_modify(|shared| {
             shared.members = changed.by_id;
@@ -352,6 +355,9 @@ where
 
     /// Distributes work until the engine has no more.
     fn work(&mut self) -> Result<(), End> {
+        if let Some(version) = self.links.agreed_version() {
+            self.core.raise_version(version)?;
+        }
         while let Some(work) = self.core.work()? {
             self.send(work.messages);
             if let Some(timelines) = &mut self.timelines {

@@ -15,7 +15,7 @@ use crate::machine::Machine;
 use crate::replica::Member;
 use crate::store::{Identity, Stable, StableStore};
 use crate::transport::{
-    Hello, JoinAnswer, JoinRequest, NoConnection, Question, Reply, Transport,
+    Hello, JoinAnswer, JoinRequest, NoConnection, Question, Reply, Transport, Versions,
     answer_without_cluster, ask, open,
 };
 
@@ -96,7 +96,7 @@ impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
         let mut asking = JoinSet::new();
         for address in &self.bootstrap_with {
             let (transport, address) = (self.transport.clone(), address.clone());
-            let hello = hello_without_cluster(member);
+            let hello = hello_without_cluster(member, self.versions);
             asking.spawn(async move {
                 let opened = open(&transport, &address, &hello).await;
                 (address, opened.map(|opened| opened.id))
@@ -132,7 +132,7 @@ impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
         &self,
         member: Member,
     ) -> Result<(u64, NodeId, Vec<(NodeId, String)>), StartError> {
-        let hello = hello_without_cluster(&member);
+        let hello = hello_without_cluster(&member, self.versions);
         let request = Question::Join(JoinRequest {
             id: self.id,
             member,
@@ -167,12 +167,13 @@ impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
 }
 
 /// Builds the hello that a node sends before it belongs to a cluster.
-fn hello_without_cluster(member: &Member) -> Hello {
+fn hello_without_cluster(member: &Member, versions: Versions) -> Hello {
     Hello {
         cluster: None,
         from: 0,
         member: member.clone(),
         to: None,
+        versions,
     }
 }
 
@@ -181,13 +182,14 @@ pub(super) async fn answer_joining_nodes<T: Transport>(
     transport: &T,
     listener: &mut T::Listener,
     member: &Member,
+    versions: Versions,
 ) -> Infallible {
     let mut answering = JoinSet::new();
     loop {
         while answering.try_join_next().is_some() {}
         match transport.accept(listener).await {
             Ok((stream, _)) if answering.len() < ANSWERING => {
-                answering.spawn(answer_without_cluster(stream, member.clone()));
+                answering.spawn(answer_without_cluster(stream, member.clone(), versions));
             }
             // There are too many connections. Dropping the stream closes the new connection, and
             // the other node tries again.

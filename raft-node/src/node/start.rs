@@ -17,7 +17,7 @@ use crate::disk::{Lock, RealDirectory};
 use crate::machine::Machine;
 use crate::replica::Member;
 use crate::store::{PeerStore, Stable, StableStore};
-use crate::transport::{Local, NO_ADDRESS, Transport};
+use crate::transport::{Local, LocalVersions, NO_ADDRESS, Transport};
 use crate::work::{Applying, Recovered, recover};
 
 /// Why a node failed to start.
@@ -78,7 +78,7 @@ impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
                 let member = self.member(&address, incarnation);
                 tokio::select! {
                     begun = self.begin(&mut stores.stable, &mut contacts, &member) => begun?,
-                    never = answer_joining_nodes(&self.transport, &mut listener, &member) => {
+                    never = answer_joining_nodes(&self.transport, &mut listener, &member, self.versions) => {
                         match never {}
                     }
                 }
@@ -99,6 +99,7 @@ impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
             cluster: saved.identity.cluster,
             id: saved.identity.node,
             member,
+            versions: LocalVersions::new(self.versions),
         });
         let opened = self.open_core(stores, saved, &local)?;
         self.run((opened, lock), (local, listener, listening), contacts)
@@ -154,6 +155,7 @@ impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
             replica,
             start,
         } = recovered.map_err(failed)?;
+        local.versions.set_current(replica.version());
         let applying = Applying::new(replica, saved.identity, start.keeps_state, self.saves);
         let settings = Settings {
             seed: random(),

@@ -4,13 +4,14 @@
 //! open     1 (1)  nonce (8)
 //! command  2 (1)  session (8)  sequence (8)  answered before (8)  the command
 //! plain    3 (1)  the command
+//! version  4 (1)  version (8)  highest id (8)
 //! ```
 //!
 //! A plain command was imported from another program's log. It has no session, because no client
 //! waits for it. See [`import`](crate::import).
 
 use bytes::Bytes;
-use raft_kernel::{ConfChange, Entry, Payload};
+use raft_kernel::{ConfChange, Entry, NodeId, Payload};
 use serde::de::DeserializeOwned;
 
 use super::Member;
@@ -35,6 +36,9 @@ pub(crate) enum Envelope {
     },
     /// Applies a command for which no client waits.
     Plain { command: Bytes },
+    /// Raises the cluster's version. Has no effect if a member was added after the one with
+    /// `highest_id`, because that member has not been asked.
+    Version { version: u32, highest_id: NodeId },
 }
 
 impl Envelope {
@@ -60,6 +64,15 @@ impl Envelope {
                 bytes.into()
             }
             Envelope::Plain { command } => [&[3], &command[..]].concat().into(),
+            Envelope::Version {
+                version,
+                highest_id,
+            } => {
+                let version = u64::from(*version).to_le_bytes();
+                [&[4], &version[..], &highest_id.to_le_bytes()]
+                    .concat()
+                    .into()
+            }
         }
     }
 
@@ -76,6 +89,10 @@ impl Envelope {
             }),
             3 => Some(Envelope::Plain {
                 command: bytes.slice(1..),
+            }),
+            4 if bytes.len() == 17 => Some(Envelope::Version {
+                version: number(1)?.try_into().ok()?,
+                highest_id: number(9)?,
             }),
             _ => None,
         }
@@ -97,6 +114,8 @@ pub enum Content<C> {
     Members(ConfChange, Option<Member>),
     /// A command that this program cannot decode.
     Unreadable,
+    /// A proposal to raise the cluster's version.
+    Version(u32),
 }
 
 impl<C: DeserializeOwned> Content<C> {
@@ -115,6 +134,7 @@ impl<C: DeserializeOwned> Content<C> {
             Some(Envelope::Command { command, .. } | Envelope::Plain { command }) => {
                 codec::decode(&command).map_or(Content::Unreadable, Content::Command)
             }
+            Some(Envelope::Version { version, .. }) => Content::Version(version),
             None => Content::Unreadable,
         }
     }
@@ -135,7 +155,11 @@ mod tests {
         let plain = Envelope::Plain {
             command: Bytes::from_static(b"six"),
         };
-        for envelope in [Envelope::Open { nonce: 9 }, command, plain] {
+        let version = Envelope::Version {
+            version: 2,
+            highest_id: 3,
+        };
+        for envelope in [Envelope::Open { nonce: 9 }, command, plain, version] {
             assert_eq!(Envelope::decode(&envelope.encode()), Some(envelope));
         }
         for other in [

@@ -3,6 +3,7 @@
 //! This state depends on the log alone, not on clocks, files or networks. So the same entries
 //! produce the same state on every node, and in the simulator.
 
+mod cluster_state;
 mod envelope;
 mod note;
 mod sessions;
@@ -16,10 +17,11 @@ use serde::{Deserialize, Serialize};
 use crate::codec;
 use crate::machine::{Image, Machine};
 use crate::store::Identity;
+use cluster_state::ClusterState;
 pub use envelope::Content;
 pub(crate) use envelope::Envelope;
+use sessions::Verdict;
 pub use sessions::{MAX_SESSIONS, MAX_UNANSWERED};
-use sessions::{Sessions, Verdict};
 
 /// A member of the cluster.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -67,16 +69,6 @@ pub(crate) struct Replica<M: Machine> {
     applied: EntryId,
 }
 
-/// The replicated state besides the user's state machine.
-#[derive(Serialize, Deserialize)]
-struct ClusterState<O> {
-    members: BTreeMap<NodeId, Member>,
-    /// The highest id ever assigned to a member. No id is used twice, because the engine would
-    /// mistake a late message from the old node for a message from the new node.
-    highest_id: NodeId,
-    sessions: Sessions<O>,
-}
-
 /// The effect of a log entry.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum Effect<O> {
@@ -92,11 +84,16 @@ pub(crate) enum Effect<O> {
     },
     /// A command was not applied by this entry, because its session refused it.
     Refused { session: u64, sequence: u64 },
+    /// A command was applied by an earlier entry, and its output is no longer known.
+    OutputLost { session: u64, sequence: u64 },
+    /// The cluster has moved to a version that this program does not support. This node has to
+    /// stop, for the given reason.
+    Unsupported(String),
     /// The command cannot be decoded. The proposing node was able to decode it, so this node must
     /// be running a different version of the program. This node has to stop, because its state
     /// would diverge if it skipped the command.
     Unreadable,
-    /// The members or their addresses may have changed.
+    /// The members, their addresses or the cluster's version may have changed.
     Members,
 }
 
@@ -108,15 +105,22 @@ impl<M: Machine> Replica<M> {
 
     /// The state before the first entry, with a state machine that has applied nothing.
     pub(crate) fn begin(machine: M) -> Self {
+        let cluster = ClusterState::new(BTreeMap::new(), 0, 1);
+        Replica::with(machine, cluster, ConfState::default(), EntryId::default())
+    }
+
+    fn with(
+        mut machine: M,
+        cluster: ClusterState<M::Output>,
+        conf_state: ConfState,
+        applied: EntryId,
+    ) -> Self {
+        machine.set_cluster_version(cluster.version);
         Replica {
             machine,
-            cluster: ClusterState {
-                members: BTreeMap::new(),
-                highest_id: 0,
-                sessions: Sessions::default(),
-            },
-            conf_state: ConfState::default(),
-            applied: EntryId::default(),
+            cluster,
+            conf_state,
+            applied,
         }
     }
 
@@ -129,16 +133,8 @@ impl<M: Machine> Replica<M> {
         highest_id: NodeId,
         machine: M,
     ) -> Self {
-        Replica {
-            machine,
-            cluster: ClusterState {
-                members,
-                highest_id,
-                sessions: Sessions::default(),
-            },
-            conf_state,
-            applied,
-        }
+        let cluster = ClusterState::new(members, highest_id, *M::CLUSTER_VERSIONS.start());
+        Replica::with(machine, cluster, conf_state, applied)
     }
 
     /// Restores the state as of `applied` from the output of an [`image`](Replica::image).
@@ -147,28 +143,27 @@ impl<M: Machine> Replica<M> {
         conf_state: ConfState,
         from: &mut dyn Read,
     ) -> io::Result<Self> {
-        Ok(Replica {
-            cluster: codec::read(from)?,
-            machine: M::restore(from)?,
+        let cluster = ClusterState::read(from, &M::CLUSTER_VERSIONS)?;
+        Ok(Replica::with(
+            M::restore(from)?,
+            cluster,
             conf_state,
             applied,
-        })
+        ))
     }
 
     /// Replaces the current state with the state as of `applied`, from the output of an
     /// [`image`](Replica::image).
     pub(crate) fn restore_over(
-        self,
+        mut self,
         applied: EntryId,
         conf_state: ConfState,
         from: &mut dyn Read,
     ) -> io::Result<Self> {
-        Ok(Replica {
-            cluster: codec::read(from)?,
-            machine: self.machine.restore_over(from)?,
-            conf_state,
-            applied,
-        })
+        let cluster = ClusterState::read(from, &M::CLUSTER_VERSIONS)?;
+        self.machine.set_cluster_version(cluster.version);
+        let machine = self.machine.restore_over(from)?;
+        Ok(Replica::with(machine, cluster, conf_state, applied))
     }
 
     /// Tells the state machine that a batch of entries is complete.
@@ -186,7 +181,7 @@ impl<M: Machine> Replica<M> {
     /// Returns an image of the current state.
     pub(crate) fn image(&self) -> io::Result<Image> {
         let mut cluster = Vec::new();
-        codec::write(&self.cluster, &mut cluster)?;
+        self.cluster.write(&mut cluster)?;
         let machine = self.machine.image()?;
         Ok(Box::new(move |to| {
             to.write_all(&cluster)?;
@@ -222,6 +217,10 @@ impl<M: Machine> Replica<M> {
                         session: entry.index,
                     }
                 }
+                Some(Envelope::Version {
+                    version,
+                    highest_id,
+                }) => self.raise_version(version, highest_id),
                 Some(Envelope::Plain { command }) => match codec::decode(&command) {
                     Ok(command) => {
                         self.machine.apply(command);
@@ -240,6 +239,7 @@ impl<M: Machine> Replica<M> {
                     match sessions.check(entry.index, session, sequence, answered_before) {
                         Verdict::Answered => Effect::None,
                         Verdict::Refused => refused,
+                        Verdict::OutputLost => Effect::OutputLost { session, sequence },
                         Verdict::Applied(output) => Effect::Applied {
                             session,
                             sequence,
@@ -250,7 +250,7 @@ impl<M: Machine> Replica<M> {
                                 return Effect::Unreadable;
                             };
                             let output = self.machine.apply(command);
-                            sessions.remember(session, sequence, output.clone());
+                            sessions.remember(session, sequence, &output);
                             Effect::Applied {
                                 session,
                                 sequence,
@@ -272,9 +272,21 @@ impl<M: Machine> Replica<M> {
                 Some(Envelope::Command { command, .. } | Envelope::Plain { command }) => {
                     codec::decode(&command).is_ok_and(|command| self.machine.is_quick(&command))
                 }
-                Some(Envelope::Open { .. }) | None => false,
+                Some(Envelope::Open { .. } | Envelope::Version { .. }) | None => false,
             },
         }
+    }
+
+    fn raise_version(&mut self, version: u32, highest_id: NodeId) -> Effect<M::Output> {
+        if version <= self.cluster.version || highest_id != self.cluster.highest_id {
+            return Effect::None;
+        }
+        if version > *M::CLUSTER_VERSIONS.end() {
+            return Effect::Unsupported(cluster_state::too_new(version, &M::CLUSTER_VERSIONS));
+        }
+        self.cluster.set_version(version);
+        self.machine.set_cluster_version(version);
+        Effect::Members
     }
 
     fn change(&mut self, change: &ConfChange, conf_state: ConfState) {
@@ -312,6 +324,11 @@ impl<M: Machine> Replica<M> {
     /// The highest id ever assigned to a member.
     pub(crate) fn highest_id(&self) -> NodeId {
         self.cluster.highest_id
+    }
+
+    /// The cluster's version.
+    pub(crate) fn version(&self) -> u32 {
+        self.cluster.version
     }
 
     pub(crate) fn machine(&self) -> &M {

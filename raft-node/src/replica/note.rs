@@ -13,8 +13,9 @@ use crate::codec;
 use crate::machine::Machine;
 use crate::store::Identity;
 
-/// The version of the format.
-const VERSION: u32 = 1;
+/// The newest version of the format. Version 1 is still written whenever it can hold the state, so
+/// that the previous program can read it.
+const VERSION: u32 = 2;
 
 /// The first part of a note. The members and the sessions follow.
 #[derive(Serialize, Deserialize)]
@@ -48,7 +49,13 @@ impl<M: Machine> Replica<M> {
             conf_state: self.conf_state.clone(),
         };
         let mut note = Vec::new();
-        codec::write(&(VERSION, head, &self.cluster), &mut note)?;
+        let version = if self.cluster.fits_first_format() {
+            1
+        } else {
+            VERSION
+        };
+        codec::write(&(version, head), &mut note)?;
+        self.cluster.write(&mut note)?;
         Ok(note)
     }
 
@@ -59,9 +66,9 @@ impl<M: Machine> Replica<M> {
     pub(crate) fn resume(machine: M, mut note: &[u8], identity: &Identity) -> io::Result<Self> {
         let from = &mut note;
         let version: u32 = codec::read(from)?;
-        if version != VERSION {
+        if !(1..=VERSION).contains(&version) {
             return Err(invalid(format!(
-                "its note uses format {version}, but this program reads {VERSION}"
+                "its note uses format {version}, but this program reads formats up to {VERSION}"
             )));
         }
         let head: Head = codec::read(from)?;
@@ -71,15 +78,15 @@ impl<M: Machine> Replica<M> {
                 head.node, head.cluster, identity.node, identity.cluster
             )));
         }
-        let cluster: ClusterState<M::Output> = codec::read(from)?;
+        let cluster = ClusterState::read(from, &M::CLUSTER_VERSIONS)?;
         if !from.is_empty() {
             return Err(invalid("its note is too long"));
         }
-        Ok(Replica {
+        Ok(Replica::with(
             machine,
             cluster,
-            conf_state: head.conf_state,
-            applied: head.applied,
-        })
+            head.conf_state,
+            head.applied,
+        ))
     }
 }

@@ -394,7 +394,7 @@ impl<M: Machine> SteppedCluster<M> {
             Envelope::Command { command, .. } | Envelope::Plain { command } => {
                 codec::decode(&command).ok()
             }
-            Envelope::Open { .. } => None,
+            Envelope::Open { .. } | Envelope::Version { .. } => None,
         }
     }
 

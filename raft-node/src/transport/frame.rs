@@ -7,13 +7,17 @@ use bytes::Bytes;
 use raft_kernel::{Message, NodeId};
 use serde::{Deserialize, Serialize};
 
+use super::versions::Versions;
 use crate::replica::Member;
 
 /// The first bytes of a connection.
 pub(super) const MAGIC: [u8; 4] = *b"RSRN";
 
-/// The version of the protocol. Increment it whenever the protocol changes.
-pub(super) const VERSION: u16 = 1;
+/// The first version of the protocol, in which nodes do not announce their [`Versions`].
+pub(super) const PLAIN_VERSION: u16 = 1;
+
+/// The newest version of the protocol. Increment it whenever the protocol changes.
+pub(super) const VERSION: u16 = 2;
 
 /// The first frame of a connection.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -26,6 +30,18 @@ pub(crate) struct Hello {
     pub(crate) member: Member,
     /// The node to reach, or `None` for any member.
     pub(crate) to: Option<NodeId>,
+    /// The versions of the connecting node. They precede the other fields, except in
+    /// [`PLAIN_VERSION`] of the protocol.
+    #[serde(skip)]
+    pub(crate) versions: Versions,
+}
+
+impl Hello {
+    /// Whether the sender supports any cluster version other than 1. If it does not, it uses
+    /// [`PLAIN_VERSION`] of the protocol, which every node understands.
+    pub(super) fn has_versions(&self) -> bool {
+        self.versions != Versions::default()
+    }
 }
 
 /// The answer to a [`Hello`].
@@ -41,6 +57,9 @@ pub(crate) enum HelloAnswer {
     },
     /// The connection is refused permanently, for this reason.
     Refused(String),
+    /// The versions of the accepting node. Precedes the actual answer if the hello has announced
+    /// versions.
+    Versions(Versions),
 }
 
 /// What the connecting node sends.

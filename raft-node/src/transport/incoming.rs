@@ -16,7 +16,7 @@ use tokio::time::{sleep, timeout};
 use super::frame::{Hello, HelloAnswer, JoinAnswer, JoinRequest, Question, Reply};
 use super::links::{Local, NoConnection, open};
 use super::stream::{FrameReader, FrameWriter, StreamError};
-use super::{Transport, snapshots};
+use super::{Transport, Versions, snapshots};
 use crate::core::snapshot_in;
 use crate::replica::Member;
 use crate::store::SnapshotStore;
@@ -170,6 +170,7 @@ impl<H: Host, N: SnapshotStore> Accepting<H, N> {
             }
             hello => hello?,
         };
+        announce_versions(&mut writer, &hello, self.local.versions.get()).await?;
         let answer = self.check_hello(&hello);
         writer.send(&answer).await?;
         if !matches!(answer, HelloAnswer::Welcome { .. }) {
@@ -221,12 +222,15 @@ impl<H: Host, N: SnapshotStore> Accepting<H, N> {
             (Some(_), _) if self.host.is_another(hello.from, hello.member.incarnation) => {
                 format!("id {} belongs to another member", hello.from)
             }
-            _ => {
-                return HelloAnswer::Welcome {
-                    id: own,
-                    member: self.local.member.clone(),
-                };
-            }
+            _ => match self.local.versions.get().admit(&hello.versions) {
+                Ok(()) => {
+                    return HelloAnswer::Welcome {
+                        id: own,
+                        member: self.local.member.clone(),
+                    };
+                }
+                Err(why) => why,
+            },
         };
         HelloAnswer::Refused(refused)
     }
@@ -263,6 +267,18 @@ impl<H: Host, N: SnapshotStore> Accepting<H, N> {
         let delivered = self.inbox.put(arrival, size).await;
         delivered.map_err(|_| StreamError::Closed)
     }
+}
+
+/// Tells the sender of `hello` this node's versions, if the sender can read them.
+async fn announce_versions<W: AsyncWrite + Unpin>(
+    writer: &mut FrameWriter<W>,
+    hello: &Hello,
+    versions: Versions,
+) -> Result<(), StreamError> {
+    if hello.has_versions() {
+        writer.send(&HelloAnswer::Versions(versions)).await?;
+    }
+    Ok(())
 }
 
 /// Whether the node `peer` may send this message.
@@ -302,14 +318,16 @@ pub(crate) async fn ask<T: Transport>(
 /// Handles a connection while this node (`member`) belongs to no cluster. The peer gets an answer
 /// only if it also belongs to no cluster. If the peer is a member of a cluster, the connection is
 /// closed, and the peer retries later.
-pub(crate) async fn answer_without_cluster<S>(stream: S, member: Member)
+pub(crate) async fn answer_without_cluster<S>(stream: S, member: Member, versions: Versions)
 where
     S: AsyncRead + AsyncWrite + Send + Unpin,
 {
     let (read, write) = split(stream);
     let (mut reader, mut writer) = (FrameReader::new(read), FrameWriter::new(write));
     let answering = async {
-        if reader.hello().await?.cluster.is_none() {
+        let hello = reader.hello().await?;
+        announce_versions(&mut writer, &hello, versions).await?;
+        if hello.cluster.is_none() {
             writer.send(&HelloAnswer::Welcome { id: 0, member }).await?;
         }
         Ok::<_, StreamError>(())

@@ -6,7 +6,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 use std::time::Duration;
 
 use raft_kernel::{Message, NodeId};
@@ -14,10 +14,10 @@ use tokio::io::{ReadHalf, WriteHalf, split};
 use tokio::sync::mpsc::{self, error::TryRecvError};
 use tokio::time::{Instant, MissedTickBehavior, interval, sleep, timeout};
 
-use super::Transport;
 use super::frame::{Hello, HelloAnswer, Question, Reply};
 use super::incoming::{Arrival, Inbox};
 use super::stream::{FrameReader, FrameWriter, StreamError};
+use super::{LocalVersions, Transport, Versions};
 use crate::replica::Member;
 
 /// The maximum number of announced addresses to remember. A member announces its current address
@@ -44,11 +44,12 @@ const FIRST_PAUSE: Duration = Duration::from_millis(50);
 const LONGEST_PAUSE: Duration = Duration::from_secs(1);
 
 /// The identity that this node announces to its peers.
-#[derive(Clone, Debug)]
+#[derive(Debug)]
 pub(crate) struct Local {
     pub(crate) cluster: u64,
     pub(crate) id: NodeId,
     pub(crate) member: Member,
+    pub(crate) versions: LocalVersions,
 }
 
 impl Local {
@@ -66,6 +67,7 @@ impl Local {
             from: self.id,
             member: self.member.clone(),
             to: None,
+            versions: self.versions.get(),
         }
     }
 }
@@ -88,6 +90,8 @@ struct Link {
     addresses: Vec<String>,
     queue: mpsc::Sender<Message>,
     is_connected: Arc<AtomicBool>,
+    /// The cluster version that the peer has asked for, or 0 while there is no connection.
+    wanted_version: Arc<AtomicU32>,
 }
 
 impl<T: Transport> Links<T> {
@@ -155,6 +159,29 @@ impl<T: Transport> Links<T> {
         link.map(|link| link.addresses.clone()).unwrap_or_default()
     }
 
+    /// The highest cluster version that all members have asked for, if that is higher than the
+    /// current one. A member without a connection may have been rolled back, so it must return
+    /// first.
+    pub(crate) fn agreed_version(&self) -> Option<u32> {
+        let own = self.local.versions.get();
+        if own.wanted <= own.current || self.members.is_empty() {
+            return None;
+        }
+        let others = self.members.keys().filter(|id| **id != self.local.id);
+        let wanted = others.map(|id| {
+            let link = self.open.get(id);
+            link.map_or(0, |link| link.wanted_version.load(Ordering::Relaxed))
+        });
+        Some(wanted.fold(own.wanted, u32::min)).filter(|agreed| *agreed > own.current)
+    }
+
+    /// Sets the cluster's version, as of the last applied entry. Returns whether it has changed.
+    pub(crate) fn set_version(&self, version: u32) -> bool {
+        let has_changed = self.local.versions.get().current != version;
+        self.local.versions.set_current(version);
+        has_changed
+    }
+
     /// The connected peers, and this node.
     pub(crate) fn reachable(&self) -> BTreeSet<NodeId> {
         let connected = |link: &Link| link.is_connected.load(Ordering::Relaxed);
@@ -173,6 +200,7 @@ impl Link {
     ) -> Link {
         let (queue, messages) = mpsc::channel(QUEUE);
         let is_connected = Arc::new(AtomicBool::new(false));
+        let wanted_version = Arc::new(AtomicU32::new(0));
         let task = Task {
             transport: transport.clone(),
             local: Arc::clone(local),
@@ -181,12 +209,14 @@ impl Link {
             addresses: addresses.clone(),
             messages,
             is_connected: Arc::clone(&is_connected),
+            wanted_version: Arc::clone(&wanted_version),
         };
         tokio::spawn(task.run());
         Link {
             addresses,
             queue,
             is_connected,
+            wanted_version,
         }
     }
 }
@@ -200,6 +230,7 @@ struct Task<T> {
     addresses: Vec<String>,
     messages: mpsc::Receiver<Message>,
     is_connected: Arc<AtomicBool>,
+    wanted_version: Arc<AtomicU32>,
 }
 
 /// Why a connection ended.
@@ -215,7 +246,14 @@ impl<T: Transport> Task<T> {
         let mut last_reported = String::new();
         for address in self.addresses.clone().iter().cycle() {
             let end = match open(&self.transport, address, &self.local.hello(self.id)).await {
-                Ok(Opened { reader, writer, .. }) => {
+                Ok(Opened {
+                    reader,
+                    writer,
+                    versions,
+                    ..
+                }) => {
+                    self.wanted_version
+                        .store(versions.wanted, Ordering::Relaxed);
                     tracing::debug!("connected to node {} at {address}", self.id);
                     self.is_connected.store(true, Ordering::Relaxed);
                     (pause, last_reported) = (FIRST_PAUSE, String::new());
@@ -224,6 +262,7 @@ impl<T: Transport> Task<T> {
                 Err(refusal) => End::Lost(refusal.to_string()),
             };
             self.is_connected.store(false, Ordering::Relaxed);
+            self.wanted_version.store(0, Ordering::Relaxed);
             let End::Lost(why) = end else {
                 return;
             };
@@ -330,6 +369,7 @@ pub(crate) struct Opened<S> {
     pub(super) writer: FrameWriter<WriteHalf<S>>,
     pub(crate) id: NodeId,
     pub(crate) member: Member,
+    versions: Versions,
 }
 
 /// Connects to a node, and exchanges the hello.
@@ -338,11 +378,59 @@ pub(crate) async fn open<T: Transport>(
     address: &str,
     hello: &Hello,
 ) -> Result<Opened<T::Stream>, NoConnection> {
+    let opened = match greet(transport, address, hello).await {
+        // A node that knows only the first version of the protocol refuses the hello. If it belongs
+        // to no cluster, it closes the connection instead.
+        Err(Ungreeted::WithoutVersions(first)) if hello.has_versions() => {
+            let plain = Hello {
+                versions: Versions::default(),
+                ..hello.clone()
+            };
+            let second = greet(transport, address, &plain).await;
+            second.map_err(|second| match (first, second.into()) {
+                // The first attempt may have failed for another reason, and the peer may refuse the
+                // second one only because it announces no versions.
+                (NoConnection::Later(_), NoConnection::Refused(why)) => NoConnection::Later(why),
+                (_, second) => second,
+            })?
+        }
+        greeted => greeted?,
+    };
+    let admitted = hello.versions.admit(&opened.versions);
+    admitted.map_err(|why| NoConnection::Refused(format!("on that node, {why}")))?;
+    Ok(opened)
+}
+
+/// Why an exchange of hellos failed.
+enum Ungreeted {
+    /// The peer refused the hello or closed the connection, without announcing its versions.
+    WithoutVersions(NoConnection),
+    Other(NoConnection),
+}
+
+impl From<Ungreeted> for NoConnection {
+    fn from(error: Ungreeted) -> Self {
+        let (Ungreeted::WithoutVersions(error) | Ungreeted::Other(error)) = error;
+        error
+    }
+}
+
+/// Makes one attempt to exchange hellos.
+async fn greet<T: Transport>(
+    transport: &T,
+    address: &str,
+    hello: &Hello,
+) -> Result<Opened<T::Stream>, Ungreeted> {
+    let mut versions = None;
     let opening = async {
         let (read, write) = split(transport.connect(address).await?);
         let (mut reader, mut writer) = (FrameReader::new(read), FrameWriter::new(write));
         writer.hello(hello).await?;
-        let answer = reader.next::<HelloAnswer>().await;
+        let mut answer = reader.next::<HelloAnswer>().await;
+        if let Ok((HelloAnswer::Versions(announced), _)) = answer {
+            versions = Some(announced);
+            answer = reader.next().await;
+        }
         let (answer, _) = answer.map_err(|error| match error {
             // A reply in a different protocol usually decodes to an invalid length.
             StreamError::TooLong(_) | StreamError::Malformed => StreamError::Foreign,
@@ -350,19 +438,32 @@ pub(crate) async fn open<T: Transport>(
         })?;
         Ok::<_, StreamError>((answer, reader, writer))
     };
-    match timeout(CONNECT_TIME, opening).await {
-        Err(_) => Err(NoConnection::Later(format!(
-            "no connection within {CONNECT_TIME:?}"
-        ))),
-        Ok(Err(error @ StreamError::Foreign)) => Err(NoConnection::Refused(error.to_string())),
-        Ok(Err(error)) => Err(NoConnection::Later(error.to_string())),
-        Ok(Ok((HelloAnswer::Welcome { id, member }, reader, writer))) => Ok(Opened {
-            reader,
-            writer,
-            id,
-            member,
-        }),
-        Ok(Ok((HelloAnswer::Refused(why), ..))) => Err(NoConnection::Refused(printable(&why))),
+    let opened = timeout(CONNECT_TIME, opening).await;
+    let is_turned_away = matches!(
+        opened,
+        Ok(Err(StreamError::Closed) | Ok((HelloAnswer::Refused(_), ..)))
+    );
+    let error = match opened {
+        Err(_) => NoConnection::Later(format!("no connection within {CONNECT_TIME:?}")),
+        Ok(Err(StreamError::Foreign) | Ok((HelloAnswer::Versions(_), ..))) => {
+            NoConnection::Refused(StreamError::Foreign.to_string())
+        }
+        Ok(Err(error)) => NoConnection::Later(error.to_string()),
+        Ok(Ok((HelloAnswer::Refused(why), ..))) => NoConnection::Refused(printable(&why)),
+        Ok(Ok((HelloAnswer::Welcome { id, member }, reader, writer))) => {
+            return Ok(Opened {
+                reader,
+                writer,
+                id,
+                member,
+                versions: versions.unwrap_or_default(),
+            });
+        }
+    };
+    if is_turned_away && versions.is_none() {
+        Err(Ungreeted::WithoutVersions(error))
+    } else {
+        Err(Ungreeted::Other(error))
     }
 }
 

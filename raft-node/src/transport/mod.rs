@@ -6,6 +6,7 @@ mod links;
 mod memory;
 mod snapshots;
 mod stream;
+mod versions;
 
 use std::future::Future;
 use std::io;
@@ -20,6 +21,7 @@ pub(crate) use incoming::{
 pub(crate) use links::{Links, Local, NoConnection, open};
 pub use memory::MemoryTransport;
 pub(crate) use snapshots::SendingSnapshots;
+pub(crate) use versions::{LocalVersions, Versions};
 
 /// Opens and accepts connections.
 ///

@@ -14,7 +14,7 @@ use serde::de::DeserializeOwned;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use tokio::time::{Instant, timeout, timeout_at};
 
-use super::frame::{Hello, MAGIC, VERSION};
+use super::frame::{Hello, MAGIC, PLAIN_VERSION, VERSION};
 use crate::codec::{self, MAX_FRAME};
 
 /// The size of a frame's length field in bytes.
@@ -167,7 +167,12 @@ impl<R: AsyncRead + Unpin> FrameReader<R> {
         let rest = bytes.strip_prefix(&MAGIC).ok_or(StreamError::Foreign)?;
         let (version, rest) = rest.split_first_chunk().ok_or(StreamError::Foreign)?;
         match u16::from_le_bytes(*version) {
-            VERSION => codec::decode_frame(rest).map_err(|_| StreamError::Malformed),
+            PLAIN_VERSION => codec::decode_frame(rest).map_err(|_| StreamError::Malformed),
+            VERSION => {
+                let (versions, hello) =
+                    codec::decode_frame(rest).map_err(|_| StreamError::Malformed)?;
+                Ok(Hello { versions, ..hello })
+            }
             other => Err(StreamError::OtherVersion(other)),
         }
     }
@@ -213,10 +218,13 @@ impl<W: AsyncWrite + Unpin> FrameWriter<W> {
 
     /// Sends the first frame of a connection.
     pub(crate) async fn hello(&mut self, hello: &Hello) -> Result<(), StreamError> {
-        let mut first = MAGIC.to_vec();
-        first.extend_from_slice(&VERSION.to_le_bytes());
-        self.add_after(&first, hello)
-            .map_err(|_| StreamError::Unexpected)?;
+        let first = |version: u16| [&MAGIC[..], &version.to_le_bytes()].concat();
+        let added = if hello.has_versions() {
+            self.add_after(&first(VERSION), &(hello.versions, hello))
+        } else {
+            self.add_after(&first(PLAIN_VERSION), hello)
+        };
+        added.map_err(|_| StreamError::Unexpected)?;
         self.flush().await
     }
 

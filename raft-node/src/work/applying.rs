@@ -61,6 +61,8 @@ pub(crate) struct Members {
     pub(crate) conf_state: ConfState,
     /// The highest id ever assigned to a member.
     pub(crate) highest_id: NodeId,
+    /// The cluster's version.
+    pub(crate) version: u32,
 }
 
 /// A state that is to be written as a snapshot.
@@ -121,14 +123,15 @@ impl<M: Machine, R> Applying<M, R> {
                         entry.index
                     ));
                 }
+                Effect::Unsupported(why) => return Err(why.clone()),
                 Effect::Members => {
                     members_changed = true;
                     false
                 }
                 Effect::Opened { nonce, .. } => wanted == Some(*nonce),
-                Effect::Applied { session, .. } | Effect::Refused { session, .. } => {
-                    ours == Some(*session)
-                }
+                Effect::Applied { session, .. }
+                | Effect::Refused { session, .. }
+                | Effect::OutputLost { session, .. } => ours == Some(*session),
             };
             if is_wanted {
                 effects.push(effect);
@@ -163,6 +166,7 @@ impl<M: Machine, R> Applying<M, R> {
             by_id: self.replica.members().clone(),
             conf_state: self.replica.conf_state().clone(),
             highest_id: self.replica.highest_id(),
+            version: self.replica.version(),
         }
     }
 

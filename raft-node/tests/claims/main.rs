@@ -7,6 +7,7 @@ mod kills;
 mod nodes;
 mod once;
 mod own_state;
+mod versions;
 
 /// The program in the README is the compiled example, and is at most 30 lines long.
 #[test]

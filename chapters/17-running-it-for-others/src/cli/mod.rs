@@ -54,6 +54,14 @@ struct Cli {
     #[command(flatten)]
     store: Options,
 
+    /// Keep the cluster at or below this version, so that the members can still be rolled back
+    ///
+    /// Without this option, the cluster moves to the newest version as soon as all members support
+    /// it. From then on, it refuses older programs
+    #[arg(long, value_name = "VERSION", env = "RAFT_KV_MAX_CLUSTER_VERSION")]
+    #[arg(value_parser = clap::value_parser!(u32).range(1..))]
+    max_cluster_version: Option<u32>,
+
     #[command(flatten)]
     access: Access,
 
@@ -156,6 +164,7 @@ impl Cli {
         }
         Ok(Plan {
             gossip,
+            max_cluster_version: self.max_cluster_version.unwrap_or(u32::MAX),
             settings,
             reserved,
             join,

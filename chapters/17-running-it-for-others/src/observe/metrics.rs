@@ -26,6 +26,13 @@ pub(super) async fn page(monitor: &Monitor, member: &Member) -> String {
         concat!("version=\"", env!("CARGO_PKG_VERSION"), "\""),
         1,
     );
+    let help = "The version that all members have agreed to use.";
+    page.single(
+        "raft_kv_cluster_version",
+        "gauge",
+        help,
+        member.cluster_version(),
+    );
     if let Some(mut status) = member.node().status().await {
         for id in lagging(member, &status).await {
             status.reachable.remove(&id);

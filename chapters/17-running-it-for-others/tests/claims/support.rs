@@ -21,6 +21,16 @@ pub(crate) const PROGRAM: &str = env!("CARGO_BIN_EXE_raft-kv");
 /// How long a test waits for a condition.
 const TIMEOUT: Duration = Duration::from_secs(60);
 
+/// The program of the previous release, which `.ci/previous-release` builds. If `PREVIOUS_RELEASE`
+/// is unset, says that the test is skipped and returns `None`.
+pub(crate) fn previous_release() -> Option<PathBuf> {
+    let program = std::env::var_os("PREVIOUS_RELEASE").map(PathBuf::from);
+    if program.is_none() {
+        eprintln!("skipped: PREVIOUS_RELEASE is not set");
+    }
+    program
+}
+
 /// Waits until `check` returns a value.
 pub(crate) async fn until<T>(what: &str, mut check: impl AsyncFnMut() -> Option<T>) -> T {
     let start = Instant::now();

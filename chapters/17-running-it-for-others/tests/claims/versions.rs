@@ -1,1 +1,107 @@
 //! The members agree on a version before they use it.
+
+use crate::support::{Member, PROGRAM, Sandbox, previous_release, start_all, until};
+
+async fn reaches(member: &Member, version: f64) {
+    until(&format!("cluster version {version}"), async || {
+        (member.metric("raft_kv_cluster_version").await == Some(version)).then_some(())
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn the_version_rises_only_when_every_member_is_present_and_allows_it() {
+    const HOLD: &str = "--max-cluster-version 1";
+    let sandbox = Sandbox::new();
+    let mut members = sandbox.listed(HOLD);
+    start_all(&mut members).await;
+    for member in &mut members {
+        member.put("key", "value").await;
+        assert_eq!(member.metric("raft_kv_cluster_version").await, Some(1.0));
+        member.stop().await;
+        member.options = member.options.replace(HOLD, "");
+        if member.options.contains("--name c") {
+            break;
+        }
+        member.start().await;
+    }
+    let [a, b, c] = &mut members;
+    for member in [&*a, &*b] {
+        member.put("key", "value").await;
+        assert_eq!(member.metric("raft_kv_cluster_version").await, Some(1.0));
+    }
+    c.start().await;
+    for member in &members {
+        reaches(member, 2.0).await;
+    }
+}
+
+#[tokio::test]
+async fn the_previous_release_is_refused_once_the_version_has_risen() {
+    let Some(old) = previous_release() else {
+        return;
+    };
+    let sandbox = Sandbox::new();
+    let mut first = sandbox.plain("a", "");
+    first.start().await;
+    reaches(&first, 2.0).await;
+    first.put("key", "value").await;
+
+    let mut joining = sandbox.plain("b", &format!("--join {}", first.client));
+    joining.program.clone_from(&old);
+    joining.spawn();
+    assert!(!joining.exited().await.success());
+    joining.logged("the program is too old").await;
+
+    first.stop().await;
+    first.program = old;
+    first.spawn();
+    assert!(!first.exited().await.success());
+    first
+        .logged("uses format 2, but this program reads 1")
+        .await;
+    first.program = PROGRAM.into();
+    first.start().await;
+    assert_eq!(first.all_at(0).await.unwrap().count, 1);
+}
+
+#[cfg(target_os = "linux")]
+#[tokio::test]
+async fn a_save_does_not_write_the_answers_from_before_a_restart() {
+    use ch15_etcd_clients::proto::etcdserverpb::kv_client::KvClient;
+    use ch15_etcd_clients::proto::etcdserverpb::{CompactionRequest, DeleteRangeRequest};
+
+    let sandbox = Sandbox::new();
+    let mut member = sandbox.plain("a", "");
+    member.start().await;
+    for key in ["a", "b", "c"] {
+        member.put(key, &"x".repeat(1 << 20)).await;
+    }
+    let delete = DeleteRangeRequest {
+        key: "a".into(),
+        range_end: "z".into(),
+        prev_kv: true,
+    };
+    let deleted = KvClient::new(member.channel()).delete_range(delete).await;
+    assert_eq!(deleted.unwrap().get_ref().prev_kvs.len(), 3);
+    member.stop().await;
+    member.start().await;
+
+    let written = || -> u64 {
+        let io = std::fs::read_to_string(format!("/proc/{}/io", member.pid())).unwrap();
+        let line = io.lines().find_map(|line| line.strip_prefix("wchar: "));
+        line.unwrap().parse().unwrap()
+    };
+    let mut costs = Vec::new();
+    for _ in 0..3 {
+        let before = written();
+        let compaction = CompactionRequest {
+            revision: member.put("tiny", "1").await,
+            physical: true,
+        };
+        let compacted = KvClient::new(member.channel()).compact(compaction).await;
+        compacted.unwrap();
+        costs.push(written() - before);
+    }
+    assert!(costs.iter().min() < Some(&(1 << 20)), "{costs:?}");
+}

@@ -1,0 +1,148 @@
+//! The replicated state besides the user's state machine, and how notes and snapshots store it.
+//!
+//! ```text
+//! first format    members  highest id  sessions
+//! second format   MARKER (8)  cluster version (4)  lost outputs  then the first format
+//! ```
+
+use std::collections::BTreeMap;
+use std::io::{self, Read, Write};
+use std::ops::RangeInclusive;
+
+use raft_kernel::NodeId;
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+
+use super::Member;
+use super::sessions::{LostOutputs, Sessions};
+use crate::codec;
+
+/// Starts the second format. The first format has the number of members in this place.
+const MARKER: [u8; 8] = [0xff; 8];
+
+pub(super) struct ClusterState<O> {
+    pub(super) members: BTreeMap<NodeId, Member>,
+    /// The highest id ever assigned to a member. No id is used twice, because the engine would
+    /// mistake a late message from the old node for a message from the new node.
+    pub(super) highest_id: NodeId,
+    pub(super) sessions: Sessions<O>,
+    pub(super) version: u32,
+}
+
+impl<O: Clone + Serialize + DeserializeOwned> ClusterState<O> {
+    /// A state without sessions.
+    pub(super) fn new(members: BTreeMap<NodeId, Member>, highest_id: NodeId, version: u32) -> Self {
+        let mut sessions = Sessions::default();
+        sessions.set_version(version);
+        ClusterState {
+            members,
+            highest_id,
+            sessions,
+            version,
+        }
+    }
+
+    pub(super) fn set_version(&mut self, version: u32) {
+        self.version = version;
+        self.sessions.set_version(version);
+    }
+
+    pub(super) fn fits_first_format(&self) -> bool {
+        self.version == 1 && self.sessions.lost_outputs().next().is_none()
+    }
+
+    /// Writes the state in the oldest format that can hold it.
+    pub(super) fn write(&self, to: &mut dyn Write) -> io::Result<()> {
+        if !self.fits_first_format() {
+            let lost: LostOutputs = self.sessions.lost_outputs().collect();
+            codec::write(&(MARKER, self.version, lost), to)?;
+        }
+        codec::write(&(&self.members, self.highest_id, &self.sessions), to)
+    }
+
+    /// Reads either format. Fails unless the state's cluster version is `supported`.
+    pub(super) fn read(from: &mut dyn Read, supported: &RangeInclusive<u32>) -> io::Result<Self> {
+        let mut first = [0; MARKER.len()];
+        from.read_exact(&mut first)?;
+        let ((version, lost), unread) = match first {
+            MARKER => (codec::read(from)?, &[][..]),
+            _ => ((1, LostOutputs::new()), &first[..]),
+        };
+        let invalid = |why| io::Error::new(io::ErrorKind::InvalidData, why);
+        if version > *supported.end() {
+            return Err(invalid(too_new(version, supported)));
+        }
+        let (members, highest_id, sessions) = codec::read(&mut unread.chain(from))?;
+        // Every cluster starts at version 1, but a state that never had a member holds no data.
+        if version < *supported.start() && highest_id != 0 {
+            return Err(invalid(format!(
+                "this program is too new: it needs cluster version {} or later, but the data has \
+                 version {version}. First upgrade all members to a program that supports both \
+                 versions",
+                supported.start()
+            )));
+        }
+        let mut state = ClusterState {
+            members,
+            highest_id,
+            sessions,
+            version,
+        };
+        state.sessions.complete(lost);
+        state.set_version(version);
+        Ok(state)
+    }
+}
+
+/// Explains that the cluster's `version` is newer than all `supported` ones.
+pub(super) fn too_new(version: u32, supported: &RangeInclusive<u32>) -> String {
+    format!(
+        "this program is too old: it supports cluster versions up to {}, but the cluster uses \
+         version {version}. Upgrade the program",
+        supported.end()
+    )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::replica::sessions::Verdict;
+
+    fn written(state: &ClusterState<String>) -> Vec<u8> {
+        let mut bytes = Vec::new();
+        state.write(&mut bytes).expect("memory does not fail");
+        bytes
+    }
+
+    #[test]
+    fn abandoned_outputs_stay_within_the_budget_and_their_commands_are_not_repeated() {
+        let mut state = ClusterState::new(BTreeMap::new(), 1, 1);
+        let abandon = |state: &mut ClusterState<String>, session: u64, size: usize| {
+            state.sessions.open(session);
+            assert_eq!(state.sessions.check(session, session, 0, 0), Verdict::Apply);
+            state.sessions.remember(session, 0, &"x".repeat(size));
+        };
+        abandon(&mut state, 1, 5 << 20);
+        assert!(
+            written(&state).len() > 5 << 20,
+            "version 1 keeps the output"
+        );
+        state.set_version(2);
+        assert!(written(&state).len() < 200);
+        for session in 2..200 {
+            abandon(&mut state, session, 50_000);
+            assert!(written(&state).len() < (2 << 20) + 20_000);
+        }
+        abandon(&mut state, 200, 100_000);
+
+        let bytes = written(&state);
+        let read = ClusterState::<String>::read(&mut &bytes[..], &(1..=2));
+        let mut read = read.expect("the state is valid");
+        assert_eq!(written(&read), bytes);
+        for session in [1, 2, 200] {
+            assert_eq!(read.sessions.check(300, session, 0, 0), Verdict::OutputLost);
+        }
+        let newest = read.sessions.check(301, 199, 0, 0);
+        assert_eq!(newest, Verdict::Applied("x".repeat(50_000)));
+    }
+}
