@@ -1,0 +1,195 @@
+//! A data directory and a backup that the release wrote. The script `fixtures/record` made them, and
+//! shows the requests whose results these tests expect.
+
+use std::fs;
+use std::process::Command;
+
+use ch15_etcd_clients::proto::etcdserverpb as pb;
+use pb::auth_client::AuthClient;
+use pb::kv_client::KvClient;
+use pb::lease_client::LeaseClient;
+use pb::maintenance_client::MaintenanceClient;
+use tonic::metadata::AsciiMetadataValue;
+use tonic::{Code, Request};
+
+use crate::support::{Member, Sandbox, output, put};
+
+const ARCHIVE: &str = concat!(
+    env!("CARGO_MANIFEST_DIR"),
+    "/tests/release/fixtures/9407b209.tar.gz"
+);
+
+/// The revision at which the recording ended.
+const REVISION: i64 = 16;
+
+/// Unpacks the archive, and returns the hash that the release reported.
+fn unpack() -> (Sandbox, u32) {
+    let sandbox = Sandbox::new();
+    let mut tar = Command::new("tar");
+    output(tar.args(["-xzof", ARCHIVE]).current_dir(sandbox.path(""))).unwrap();
+    let hash = fs::read_to_string(sandbox.path("hash")).unwrap();
+    (sandbox, hash.trim().parse().unwrap())
+}
+
+/// A user who has logged in.
+struct User<'a> {
+    member: &'a Member,
+    token: AsciiMetadataValue,
+}
+
+impl<'a> User<'a> {
+    async fn log_in(member: &'a Member, name: &str) -> Self {
+        let (name, password) = (name.to_owned(), format!("{name}-password"));
+        let mut auth = AuthClient::new(member.channel());
+        let answer = auth.authenticate(pb::AuthenticateRequest { name, password });
+        let token = answer.await.unwrap().into_inner().token.parse().unwrap();
+        User { member, token }
+    }
+
+    fn signed<T>(&self, message: T) -> Request<T> {
+        let mut request = Request::new(message);
+        request.metadata_mut().insert("token", self.token.clone());
+        request
+    }
+
+    async fn range(
+        &self,
+        keys: [&'static str; 2],
+        revision: i64,
+    ) -> tonic::Result<pb::RangeResponse> {
+        let range = self.signed(pb::RangeRequest {
+            key: keys[0].into(),
+            range_end: keys[1].into(),
+            revision,
+            ..pb::RangeRequest::default()
+        });
+        let answer = KvClient::new(self.member.channel()).range(range).await;
+        Ok(answer?.into_inner())
+    }
+}
+
+async fn has_the_keys_and_their_history(root: &User<'_>, hash: u32) {
+    let large = "0".repeat(20_000);
+    // The key, its value, the revisions of its creation and last change, and its version.
+    let expected = [
+        ("last", "value", 16, 16, 1),
+        ("logged/color", "blue", 9, 11, 3),
+        ("logged/empty", "", 15, 15, 1),
+        ("logged/large", &large, 15, 15, 1),
+        ("logged/leased", "value", 14, 14, 1),
+        ("saved/color", "blue", 2, 4, 3),
+        ("saved/empty", "", 8, 8, 1),
+        ("saved/large", &large, 8, 8, 1),
+        ("saved/leased", "value", 7, 7, 1),
+    ];
+    let text = |bytes| std::str::from_utf8(bytes).unwrap();
+    let all = root.range(["\0", "\0"], REVISION).await.unwrap().kvs;
+    let stored = all.iter().map(|kv| {
+        (
+            text(&kv.key),
+            text(&kv.value),
+            kv.create_revision,
+            kv.mod_revision,
+            kv.version,
+        )
+    });
+    assert_eq!(stored.collect::<Vec<_>>(), expected);
+
+    for (key, revision, value) in [
+        ("saved/deleted", 5, "value"),
+        ("logged/color", 9, "red"),
+        ("logged/color", 10, "green"),
+        ("logged/deleted", 12, "value"),
+    ] {
+        let old = root.range([key, ""], revision).await.unwrap();
+        assert_eq!(old.kvs[0].value, value);
+    }
+    let refusal = root.range(["saved/color", ""], 3).await.unwrap_err();
+    assert!(refusal.message().contains("compacted"), "{refusal}");
+
+    let mut maintenance = MaintenanceClient::new(root.member.channel());
+    let request = root.signed(pb::HashKvRequest { revision: REVISION });
+    let answer = maintenance.hash_kv(request).await.unwrap().into_inner();
+    assert_eq!((answer.hash, answer.compact_revision), (hash, 4));
+}
+
+async fn has_the_leases(root: &User<'_>) {
+    let mut leases = LeaseClient::new(root.member.channel());
+    let all = leases.lease_leases(root.signed(pb::LeaseLeasesRequest {}));
+    assert_eq!(all.await.unwrap().get_ref().leases.len(), 2);
+    for (key, granted) in [("saved/leased", 100_000), ("logged/leased", 200_000)] {
+        let id = root.range([key, ""], 0).await.unwrap().kvs[0].lease;
+        let request = root.signed(pb::LeaseTimeToLiveRequest { id, keys: true });
+        let lease = leases
+            .lease_time_to_live(request)
+            .await
+            .unwrap()
+            .into_inner();
+        assert_eq!((lease.granted_ttl, lease.keys), (granted, vec![key.into()]));
+    }
+}
+
+async fn has_the_users(member: &Member) {
+    assert!(member.all_at(0).await.is_err(), "a token is required");
+    for (name, own, other) in [
+        ("saved", "saved/color", "logged/color"),
+        ("logged", "logged/color", "saved/color"),
+    ] {
+        let user = User::log_in(member, name).await;
+        assert_eq!(user.range([own, ""], 0).await.unwrap().count, 1);
+        let refusal = user.range([other, ""], 0).await.unwrap_err();
+        assert_eq!(refusal.code(), Code::PermissionDenied);
+    }
+}
+
+/// Checks the contents of the directory `data`. Checks them again after a crash and after a save,
+/// because the member may have migrated its files.
+async fn opens_completely(sandbox: &Sandbox, data: &str, hash: u32) {
+    let mut member = sandbox.plain("fixture", &format!("--data-dir {data}"));
+    for starts in 1..=3 {
+        member.start().await;
+        let root = User::log_in(&member, "root").await;
+        has_the_keys_and_their_history(&root, hash).await;
+        has_the_leases(&root).await;
+        has_the_users(&member).await;
+        let mut kv = KvClient::new(member.channel());
+        let written = kv.put(root.signed(put("new", ""))).await.unwrap();
+        assert_eq!(
+            written.get_ref().header.unwrap().revision,
+            REVISION + starts
+        );
+        if starts == 1 {
+            member.kill();
+        } else {
+            member.stop().await;
+        }
+    }
+}
+
+#[tokio::test]
+async fn a_directory_of_the_release_opens_and_its_log_is_replayed() {
+    let (sandbox, hash) = unpack();
+    opens_completely(&sandbox, "data", hash).await;
+}
+
+#[tokio::test]
+async fn a_backup_of_the_release_is_verified_and_restored() {
+    let (sandbox, hash) = unpack();
+    let report = sandbox.run("verify backup.db").unwrap();
+    let summary = format!("9 keys at revision {REVISION}, hash {hash}");
+    assert!(report.contains(&summary), "{report}");
+    sandbox
+        .run("restore backup.db --data-dir new --bump-revision 0")
+        .unwrap();
+    opens_completely(&sandbox, "new", hash).await;
+}
+
+#[tokio::test]
+async fn a_directory_of_the_release_is_salvaged() {
+    let (sandbox, hash) = unpack();
+    sandbox.run("salvage salvaged.db --data-dir data").unwrap();
+    sandbox
+        .run("restore salvaged.db --data-dir new --bump-revision 0")
+        .unwrap();
+    opens_completely(&sandbox, "new", hash).await;
+}
