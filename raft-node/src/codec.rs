@@ -74,8 +74,33 @@ pub(crate) fn decode_within<const LIMIT: usize, T: DeserializeOwned>(
 /// Writes a value of any size.
 pub(crate) fn write<T: Serialize>(value: &T, to: &mut dyn Write) -> io::Result<()> {
     let mut to = io::BufWriter::new(to);
-    bincode::serde::encode_into_std_write(value, &mut to, LARGE).map_err(io::Error::other)?;
+    bincode::serde::encode_into_std_write(value, &mut to, LARGE).map_err(|error| match error {
+        bincode::error::EncodeError::Io { inner, .. } => inner,
+        error => io::Error::other(error),
+    })?;
     to.flush()
+}
+
+/// Checks that `bytes`, which came from [`write`], can be read again. Some `serde` attributes
+/// produce values that can be written in this format, but not read.
+pub(crate) fn verify<T: DeserializeOwned>(bytes: &[u8]) -> io::Result<()> {
+    // A misread length could make the decoder allocate more memory than exists.
+    const LIMIT: usize = 1 << 30;
+    let is_readable = if bytes.len() <= LIMIT / 2 {
+        decode_within::<LIMIT, T>(bytes).is_ok()
+    } else {
+        let mut rest = bytes;
+        read::<T>(&mut rest).is_ok() && rest.is_empty()
+    };
+    if is_readable {
+        return Ok(());
+    }
+    let why = format!(
+        "a `{}` cannot be decoded from its own encoding. Remove the serde attributes that bincode \
+         does not support, such as `skip_serializing_if`, `flatten`, `tag` and `untagged`",
+        std::any::type_name::<T>()
+    );
+    Err(io::Error::new(io::ErrorKind::InvalidData, why))
 }
 
 /// The size of a serialized value in bytes, or `usize::MAX` if it cannot be serialized.

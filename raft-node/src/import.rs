@@ -16,7 +16,7 @@ use raft_kernel::{ConfChange, ConfState, Entry, EntryId, Index, NodeId, Payload}
 use serde::Serialize;
 
 use crate::codec;
-use crate::disk::Directory;
+use crate::disk::{self, Directory};
 use crate::machine::Machine;
 use crate::replica::{Envelope, Member, Replica};
 use crate::store::{
@@ -123,7 +123,11 @@ pub fn write<D: Directory, M: Machine>(directory: &D, data: Data<M>) -> Result<(
 /// Call this only after the node has left its cluster. Until then, the other members rely on the
 /// node's vote and entries. If the call is interrupted, repeat it.
 pub fn remove<D: Directory>(directory: &D) -> Result<(), StoreError> {
-    SnapshotFiles::new(directory.clone()).remove_before(Index::MAX)?;
+    let snapshots = SnapshotFiles::new(directory.clone());
+    snapshots.remove_before(Index::MAX)?;
+    snapshots.discard_created();
+    snapshots.discard_received();
+    disk::discard(directory, disk::reserve::NAME);
     Wal::remove(directory)?;
     PeerFile::new(directory.clone()).remove()?;
     // Remove the file `vote` last, in case the removal is interrupted: a node that has this file

@@ -1,16 +1,19 @@
 //! Reads the data of a stopped node.
 
 use std::collections::BTreeMap;
-use std::io::BufReader;
-use std::path::Path;
+use std::collections::hash_map::RandomState;
+use std::fs::{self, File};
+use std::hash::{BuildHasher, Hasher};
+use std::io::{self, BufReader};
+use std::path::{Path, PathBuf};
 
 use raft_kernel::{Entry, EntryId, Index};
 
-use crate::disk::{Directory, Lock, RealDirectory};
+use crate::disk::{Directory, Lock, RealDirectory, StoppedDirectory, reserve};
 use crate::machine::Machine;
 use crate::node::{Files, Stores};
 use crate::replica::{Effect, Replica};
-use crate::store::{LogReader, SnapshotFiles, SnapshotStore, StableFile, StoreError};
+use crate::store::{LogReader, SnapshotFiles, SnapshotStore, Stable, StableFile, StoreError};
 use crate::wal::{LogReport, WalReader};
 use crate::work::{Recovered, recover};
 
@@ -67,7 +70,8 @@ pub struct Reach {
 /// state](Machine::save).
 ///
 /// The files are recovered just as at startup: for example, a torn last write is dropped. The state
-/// that `read` sees is not saved, so the node can still be started afterwards.
+/// that `read` sees is not saved, so the node can still be started afterwards. If the
+/// directory is read-only, its files are first copied to the system's temporary directory.
 ///
 /// # Errors
 /// Fails if the directory has no node, if the node is running, or if its files are damaged.
@@ -75,15 +79,83 @@ pub fn salvage<M: Machine, T>(
     directory: &Path,
     read: impl FnOnce(&M, Reach) -> T,
 ) -> Result<T, StoreError> {
+    salvage_in(directory, &std::env::temp_dir(), read)
+}
+
+/// Salvages a node like [`salvage`]. If `directory` is read-only, its files are copied to a new
+/// directory in `scratch`, which is removed afterwards.
+///
+/// # Errors
+/// Fails like [`salvage`], or if the copy cannot be written.
+pub fn salvage_in<M: Machine, T>(
+    directory: &Path,
+    scratch: &Path,
+    read: impl FnOnce(&M, Reach) -> T,
+) -> Result<T, StoreError> {
     let no_node = || StoreError::new(format!("{} contains no node", directory.display()));
     if !directory.is_dir() {
         return Err(no_node());
     }
-    let files = RealDirectory::open(directory).map_err(StoreError::new)?;
-    let saved = StableFile::inspect(&files)?.ok_or_else(no_node)?;
-    // Try the shared lock before the exclusive lock. If the node is running, both fail, but the
-    // shared lock's error message tells the user to stop the node.
-    drop(Lock::share(directory).map_err(StoreError::new)?);
+    // This takes the shared lock, whose error message tells the user to stop a running node.
+    let stopped = StoppedDirectory::open(directory).map_err(StoreError::new)?;
+    let saved = StableFile::inspect(&stopped)?.ok_or_else(no_node)?;
+    if StableFile::inspect(&RealDirectory::existing(directory)).is_ok() {
+        drop(stopped);
+        return recover_and_read(directory, saved, read);
+    }
+    // The files can be read, but not opened for writing.
+    let name = format!(
+        "salvage-{:016x}",
+        RandomState::new().build_hasher().finish()
+    );
+    let copy = Scratch(scratch.join(name));
+    copy_files(directory, &copy.0).map_err(|error| {
+        let (from, to) = (directory.display(), copy.0.display());
+        StoreError::new(format!(
+            "{from} is read-only, and cannot be copied to {to}: {error}"
+        ))
+    })?;
+    recover_and_read(&copy.0, saved, read)
+        .map_err(|error| StoreError::new(format!("in a copy of {}: {error}", directory.display())))
+}
+
+/// A directory that is removed when this value is dropped.
+struct Scratch(PathBuf);
+
+impl Drop for Scratch {
+    fn drop(&mut self) {
+        let _ = fs::remove_dir_all(&self.0);
+    }
+}
+
+/// Copies the data in a node's directory into a new one, which only this user can read.
+fn copy_files(from: &Path, to: &Path) -> io::Result<()> {
+    let mut builder = fs::DirBuilder::new();
+    #[cfg(unix)]
+    std::os::unix::fs::DirBuilderExt::mode(&mut builder, 0o700);
+    builder.recursive(true).create(to)?;
+    for entry in fs::read_dir(from)? {
+        let entry = entry?;
+        let (name, path) = (entry.file_name(), entry.path());
+        if name == reserve::NAME || name == "lost+found" {
+            continue;
+        }
+        if entry.file_type()?.is_dir() {
+            copy_files(&path, &to.join(name))?;
+        } else if path.is_file() {
+            // `fs::copy` would also copy permissions that forbid writing.
+            let copy = || io::copy(&mut File::open(&path)?, &mut File::create(to.join(&name))?);
+            copy().map_err(|error| io::Error::other(format!("{}: {error}", path.display())))?;
+        }
+    }
+    Ok(())
+}
+
+fn recover_and_read<M: Machine, T>(
+    directory: &Path,
+    saved: Stable,
+    read: impl FnOnce(&M, Reach) -> T,
+) -> Result<T, StoreError> {
     let _lock = Lock::take(directory).map_err(StoreError::new)?;
     let stores = Files::default().open(directory)?;
     let stores = (stores.log, stores.stable, stores.snapshots);

@@ -18,7 +18,7 @@ use bytes::Bytes;
 use raft_kernel::{
     AppendWork, ApplyWork, Change, CommitMessages, ConfChange, ConfState, Config,
     Error as EngineError, Event, HardState, Index, InitialState, Message, MessageBody, NodeId,
-    Payload, RawNode, Role, Snapshot, SnapshotOutcome, Status, StorageWrites, Term,
+    Payload, RawNode, Role, Snapshot, Status, StorageWrites, Term,
 };
 
 use crate::replica::{Effect, Envelope};
@@ -29,8 +29,8 @@ pub(crate) use proposals::Answered;
 use proposals::Proposals;
 use reads::Reads;
 pub(crate) use reads::{MAX_WAITING, ReadyReads};
-use snapshots::Requested;
-pub(crate) use snapshots::{SnapshotWork, Unneeded};
+pub(crate) use snapshots::{LogLimit, SnapshotWork, Unneeded};
+use snapshots::{Requested, Retries};
 use view::View;
 pub(crate) use view::referred;
 
@@ -138,6 +138,9 @@ pub(crate) struct Core<L: LogReader, W, R, O> {
     kept_entries: u64,
     /// The snapshot for followers, if one was requested.
     requested: Option<Requested>,
+    retries: Retries,
+    /// The last entry that this node's own saved state or periodic snapshot covers.
+    covered: Index,
     unneeded: Option<Unneeded>,
     /// The number of pending jobs that remove obsolete snapshots and entries.
     removals: u64,
@@ -191,6 +194,8 @@ impl<L: LogReader, W, R, O: Clone> Core<L, W, R, O> {
             keeps_state: start.keeps_state,
             kept_entries: settings.kept_entries,
             requested: None,
+            retries: Retries::default(),
+            covered: start.applied,
             unneeded: None,
             removals: 0,
             proposed_version: None,
@@ -329,10 +334,6 @@ impl<L: LogReader, W, R, O: Clone> Core<L, W, R, O> {
 
     pub(crate) fn report_unreachable(&mut self, peer: NodeId) {
         self.raft.report_unreachable(peer);
-    }
-
-    pub(crate) fn report_snapshot(&mut self, peer: NodeId, outcome: SnapshotOutcome) {
-        self.raft.report_snapshot(peer, outcome);
     }
 
     /// Reports that `work` is durable. Returns the messages that were waiting for it.

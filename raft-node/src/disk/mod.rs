@@ -6,6 +6,7 @@
 
 mod lock;
 mod real;
+pub(crate) mod reserve;
 mod stopped;
 
 use std::io;
@@ -13,6 +14,7 @@ use std::ops::Range;
 
 pub(crate) use lock::Lock;
 pub use real::RealDirectory;
+pub use reserve::release_reserve;
 pub use stopped::StoppedDirectory;
 
 /// A directory of files. Clones refer to the same directory.
@@ -45,6 +47,11 @@ pub trait Directory: Clone + Send + Sync + 'static {
 
     /// The path of a file, for error messages.
     fn describe(&self, name: &str) -> String;
+
+    /// The number of bytes that are free for new files, or `None` if that is unknown.
+    fn available_space(&self) -> Option<u64> {
+        None
+    }
 }
 
 /// An open file. Reads and writes take an offset, so that readers do not disturb a writer.
@@ -84,8 +91,31 @@ pub(crate) fn remove_if_there<D: Directory>(directory: &D, name: &str) -> io::Re
     };
     removed
         .and_then(|()| directory.sync_names())
-        .map_err(|error| {
-            let file = directory.describe(name);
-            io::Error::new(error.kind(), format!("cannot remove {file}: {error}"))
-        })
+        .map_err(|error| named(directory, "remove", name, &error))
+}
+
+/// Removes a temporary file if it exists. If that fails, the next use of the name replaces the file.
+pub(crate) fn discard<D: Directory>(directory: &D, name: &str) {
+    if directory.open(name).is_ok() {
+        let _ = directory.remove(name);
+    }
+}
+
+/// Adds the operation and the path of its file to an error, and keeps the error's kind.
+pub(crate) fn named<D: Directory>(
+    directory: &D,
+    doing: &str,
+    name: &str,
+    error: &io::Error,
+) -> io::Error {
+    let file = directory.describe(name);
+    io::Error::new(error.kind(), format!("cannot {doing} {file}: {error}"))
+}
+
+/// Whether an operation failed because the disk is full, or the user's quota is used up.
+pub(crate) fn is_full(error: &io::Error) -> bool {
+    matches!(
+        error.kind(),
+        io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded
+    )
 }

@@ -22,7 +22,7 @@ impl RealDirectory {
     }
 
     /// Uses the directory at `path`, which must exist.
-    pub(super) fn existing(path: &Path) -> Self {
+    pub(crate) fn existing(path: &Path) -> Self {
         RealDirectory {
             path: path.to_owned(),
         }
@@ -43,6 +43,14 @@ fn create_durably(path: &Path) -> io::Result<()> {
         let _ = sync_directory(above);
         return Ok(());
     }
+    if let Ok(target) = fs::read_link(path) {
+        return Err(io::Error::other(format!(
+            "{} is a symbolic link to {}, which is missing or not a directory. Mount or create \
+             that directory, or correct the link",
+            path.display(),
+            target.display()
+        )));
+    }
     create_durably(above)?;
     match fs::create_dir(path) {
         Err(error) if error.kind() != io::ErrorKind::AlreadyExists || !path.is_dir() => Err(error),
@@ -60,7 +68,7 @@ impl Directory for RealDirectory {
         let file = options.open(path)?;
         if length > 0 {
             match fs4::FileExt::allocate(&file, length) {
-                Err(error) if error.kind() == io::ErrorKind::StorageFull => return Err(error),
+                Err(error) if super::is_full(&error) => return Err(error),
                 // Always set the length: some file systems cannot reserve space, and others reserve
                 // it without extending the file.
                 _ => file.set_len(length)?,
@@ -102,6 +110,12 @@ impl Directory for RealDirectory {
 
     fn describe(&self, name: &str) -> String {
         self.path.join(name).display().to_string()
+    }
+
+    fn available_space(&self) -> Option<u64> {
+        let space = fs4::statvfs(&self.path).ok()?;
+        // Some file systems do not know their size, and report zeros.
+        (space.total_space() > 0).then(|| space.available_space())
     }
 }
 

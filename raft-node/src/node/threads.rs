@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::mpsc::Receiver;
-use std::time::Instant;
+use std::sync::mpsc::{Receiver, RecvTimeoutError};
+use std::time::{Duration, Instant};
 
 use raft_kernel::{AppendWork, ApplyWork, Entry, Index, NodeId};
 use tokio::sync::mpsc::UnboundedSender;
@@ -14,8 +14,11 @@ use super::state_machine::Shared;
 use crate::core::{Apply, ReadyReads, Unneeded};
 use crate::machine::Machine;
 use crate::replica::Effect;
-use crate::store::{LogStore, PeerStore, SnapshotInfo, SnapshotStore, StableStore};
-use crate::work::{Applying, Members, SnapshotImage, Storing};
+use crate::store::{LogStore, PeerStore, SnapshotInfo, SnapshotStore, StableStore, StoreError};
+use crate::work::{
+    Applying, Backoff, Chore, Chores, Failures, Made, Members, NotSaved, SnapshotImage, Storing,
+    Upkeep,
+};
 
 /// Once a batch reaches this many bytes, further writes wait for the next sync.
 const BATCH_BYTES: u64 = 8 << 20;
@@ -37,7 +40,7 @@ pub(super) enum ToApply<M: Machine, R> {
     /// Restore the given snapshot, and return the remembered outputs of the given session.
     Restore(SnapshotInfo, R, Option<u64>),
     Reads(ReadyReads<Read<M>>),
-    /// Write a snapshot for another node.
+    /// Take a snapshot.
     Snapshot,
     /// An empty job. It makes the thread answer waiting reads, and save the state or start a
     /// snapshot if that is due.
@@ -62,6 +65,10 @@ pub(super) enum Done<O, R> {
         members: Members,
     },
     SnapshotMade(SnapshotInfo),
+    /// A snapshot is ready to be streamed to one follower.
+    SnapshotOffered(SnapshotInfo),
+    /// A snapshot could not be taken.
+    NoSnapshot,
     /// The state machine has saved its state, which includes all entries up to this index.
     Saved(Index),
     /// One removal job has finished: the snapshots and entries in its [`Unneeded`] are gone.
@@ -130,7 +137,7 @@ impl Batch {
 /// by the next sync, up to [`BATCH_BYTES`].
 pub(super) fn store<L, S, N, P, O>(
     mut storing: Storing<L, S, N>,
-    mut peers: P,
+    peers: P,
     jobs: &Receiver<ToStore>,
     reports: &Reports<O, N::Reader>,
 ) where
@@ -140,45 +147,52 @@ pub(super) fn store<L, S, N, P, O>(
     P: PeerStore,
 {
     let _guard = PanicGuard("raft-disk", reports);
-    let mut waiting = None;
-    while let Some(first) = waiting.take().or_else(|| jobs.recv().ok()) {
+    let mut chores = Chores::new(peers);
+    // Ignore errors of `reports`: the node may have stopped.
+    let mut run = || loop {
+        for _ in 0..chores.run(&mut storing)? {
+            let _ = reports.send(Done::Removed);
+        }
+        let first = match jobs.recv_timeout(chores.pause()) {
+            Ok(first) => first,
+            Err(RecvTimeoutError::Timeout) => continue,
+            Err(RecvTimeoutError::Disconnected) => return Ok::<(), StoreError>(()),
+        };
         let Batch {
             works,
             commit,
             sync_commit,
             next,
         } = Batch::collect(first, jobs);
-        let done = if works.is_empty() && !sync_commit {
-            match next {
-                Some(ToStore::Remove(unneeded)) => storing.compact(unneeded).map(|()| {
-                    let _ = reports.send(Done::Removed);
-                }),
-                Some(ToStore::Peers(addresses)) => peers.save(&addresses),
-                _ => Ok(()),
-            }
-        } else {
-            waiting = next;
+        if !works.is_empty() || sync_commit {
             let began = Instant::now();
-            storing.store(&works, commit, sync_commit).map(|arrived| {
-                // Ignore errors: the node may have stopped.
-                let _ = reports.send(Done::Stored {
-                    works,
-                    arrived,
-                    seconds: began.elapsed().as_secs_f64(),
-                });
-            })
-        };
-        if let Err(error) = done {
-            let _ = reports.send(Done::Failed(error.to_string()));
-            return;
+            let arrived = storing.store(&works, commit, sync_commit)?;
+            let _ = reports.send(Done::Stored {
+                works,
+                arrived,
+                seconds: began.elapsed().as_secs_f64(),
+            });
         }
+        match next {
+            Some(ToStore::Remove(unneeded)) => chores.add_removal(unneeded),
+            Some(ToStore::Peers(addresses)) => chores.set_addresses(addresses),
+            Some(ToStore::Write { .. }) | None => {}
+        }
+    };
+    if let Err(error) = run() {
+        let remedy = if error.is_storage_full() {
+            ". No acknowledged data is lost: free some space on this disk, and start the node again"
+        } else {
+            ""
+        };
+        let _ = reports.send(Done::Failed(format!("{error}{remedy}")));
     }
 }
 
 /// Runs jobs until the channel closes.
 pub(super) fn apply<M, N>(
     shared: &Shared<M>,
-    snapshots: &N,
+    (snapshots, upkeep): &(N, Upkeep),
     jobs: &Receiver<ToApply<M, N::Reader>>,
     reports: &Reports<M::Output, N::Reader>,
 ) where
@@ -189,9 +203,10 @@ pub(super) fn apply<M, N>(
     let (images, to_write) = std::sync::mpsc::channel();
     let is_writing = Arc::new(AtomicBool::new(false));
     let (writer, written, busy) = (snapshots.clone(), reports.clone(), Arc::clone(&is_writing));
+    let failures = upkeep.failures.clone();
+    let write = move || write_snapshots(&writer, &to_write, &busy, &failures, &written);
     let writing = std::thread::Builder::new().name("raft-snapshot".to_owned());
-    let writing = writing.spawn(move || write_snapshots(&writer, &to_write, &busy, &written));
-    let writing = match writing {
+    let writing = match writing.spawn(write) {
         Ok(writing) => writing,
         Err(error) => {
             let _ = reports.send(Done::Failed(format!("cannot start a thread: {error}")));
@@ -199,8 +214,9 @@ pub(super) fn apply<M, N>(
         }
     };
     let mut applied = Ok(());
+    let mut saves = Backoff::default();
     while applied.is_ok()
-        && let Ok(job) = jobs.recv()
+        && let Some(job) = next_job(jobs, saves.remaining())
     {
         applied = shared.run(|applying| {
             let due = apply_one(applying, job, reports)?;
@@ -208,12 +224,12 @@ pub(super) fn apply<M, N>(
             for read in due {
                 read.end(Ok(applying.machine()));
             }
-            if let Some(index) = applying.save_if_due()? {
+            if let Some(index) = save_if_due(applying, &mut saves, upkeep)? {
                 let _ = reports.send(Done::Saved(index));
             }
             // Write one snapshot at a time, because each may be as large as the state.
             if !is_writing.load(Ordering::Acquire)
-                && let Some(image) = applying.image_if_due()?
+                && let Some(image) = applying.image_if_due().transpose()
             {
                 is_writing.store(true, Ordering::Release);
                 // Ignore errors: the snapshot thread ends early only if the node has stopped.
@@ -230,6 +246,47 @@ pub(super) fn apply<M, N>(
     // Wait for the snapshot thread, which may still be writing to the node's directory.
     drop(images);
     let _ = writing.join();
+    snapshots.end_streams();
+}
+
+/// Waits for a job, but returns an empty one after `limit`. Returns `None` if the channel is closed.
+fn next_job<M: Machine, R>(
+    jobs: &Receiver<ToApply<M, R>>,
+    limit: Option<Duration>,
+) -> Option<ToApply<M, R>> {
+    match limit.map(|limit| jobs.recv_timeout(limit)) {
+        None => jobs.recv().ok(),
+        Some(Err(RecvTimeoutError::Timeout)) => Some(ToApply::Nothing),
+        Some(received) => received.ok(),
+    }
+}
+
+/// Saves the state if that is due and the disk has room. Returns the last entry that was saved.
+fn save_if_due<M: Machine>(
+    applying: &mut Applying<M, Read<M>>,
+    backoff: &mut Backoff,
+    upkeep: &Upkeep,
+) -> Result<Option<Index>, String> {
+    if !backoff.is_over() {
+        return Ok(None);
+    }
+    let mut saved = applying.save_if_due();
+    if matches!(saved, Err(NotSaved::NoSpace(_))) && upkeep.release_reserve() {
+        saved = applying.save_if_due();
+    }
+    match saved {
+        Ok(index) => {
+            backoff.reset();
+            Ok(index)
+        }
+        Err(NotSaved::NoSpace(error)) => {
+            let what = "cannot save the state machine";
+            upkeep.failures.record(Chore::Save, what, &error);
+            backoff.failed();
+            Ok(None)
+        }
+        Err(NotSaved::Fatal(why)) => Err(why),
+    }
 }
 
 /// Does a job, and returns the reads that can be answered now.
@@ -265,15 +322,20 @@ fn apply_one<M: Machine, R: std::io::Read>(
 
 fn write_snapshots<N: SnapshotStore, O>(
     snapshots: &N,
-    images: &Receiver<SnapshotImage>,
+    images: &Receiver<Result<SnapshotImage, StoreError>>,
     is_writing: &AtomicBool,
+    failures: &Failures,
     reports: &Reports<O, N::Reader>,
 ) {
     let _guard = PanicGuard("raft-snapshot", reports);
     while let Ok(image) = images.recv() {
-        let report = match image.write(snapshots) {
-            Ok(info) => Done::SnapshotMade(info),
-            Err(error) => Done::Failed(error.to_string()),
+        let report = match image.and_then(|image| image.make(snapshots)) {
+            Ok(Made::Stored(info)) => Done::SnapshotMade(info),
+            Ok(Made::Streamed(info)) => Done::SnapshotOffered(info),
+            Err(error) => {
+                failures.record(Chore::SnapshotWrite, "cannot take a snapshot", &error);
+                Done::NoSnapshot
+            }
         };
         is_writing.store(false, Ordering::Release);
         if reports.send(report).is_err() {
@@ -281,3 +343,6 @@ fn write_snapshots<N: SnapshotStore, O>(
         }
     }
 }
+
+#[cfg(test)]
+mod tests;

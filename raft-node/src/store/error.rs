@@ -1,33 +1,75 @@
 //! The error type of the stores.
 
-use std::fmt;
+use std::error::Error;
 use std::sync::Arc;
+use std::{fmt, io};
 
-/// A failure of a store. It stops the node, because the contents of the disk are then unknown.
+use crate::disk::{self, Directory};
+use crate::wal::LogError;
+
+/// A failure of a store. If a log entry or a vote could not be written, it stops the node, because
+/// the contents of the disk are then unknown.
 #[derive(Clone, Debug)]
-pub struct StoreError(Arc<dyn std::error::Error + Send + Sync>);
+pub struct StoreError {
+    cause: Arc<dyn Error + Send + Sync>,
+    /// Whether one of this crate's stores has failed at a file operation.
+    is_file_error: bool,
+}
 
 impl StoreError {
     /// Creates an error with this cause, whose message should name the file.
-    pub fn new(cause: impl Into<Box<dyn std::error::Error + Send + Sync>>) -> Self {
-        StoreError(Arc::from(cause.into()))
+    pub fn new(cause: impl Into<Box<dyn Error + Send + Sync>>) -> Self {
+        StoreError {
+            cause: Arc::from(cause.into()),
+            is_file_error: false,
+        }
+    }
+
+    /// Creates an error for a failed operation on the file `name`.
+    pub(super) fn file<D: Directory>(
+        directory: &D,
+        doing: &str,
+        name: &str,
+        error: &io::Error,
+    ) -> Self {
+        StoreError {
+            is_file_error: true,
+            ..StoreError::new(disk::named(directory, doing, name, error))
+        }
+    }
+
+    /// Whether the cause, or one of its sources, is an [`io::Error`] that reports a full disk or an
+    /// exceeded quota.
+    pub fn is_storage_full(&self) -> bool {
+        let first: &(dyn Error + 'static) = &*self.cause;
+        std::iter::successors(Some(first), |&error| error.source())
+            .any(|error| error.downcast_ref().is_some_and(disk::is_full))
+    }
+
+    /// Whether a cleanup that failed with this error may be repeated. The store of another crate
+    /// need not expect further calls after an error, unless that error was a full disk.
+    pub(crate) fn is_retryable(&self) -> bool {
+        self.is_file_error || self.is_storage_full()
     }
 }
 
 impl fmt::Display for StoreError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.0.fmt(f)
+        self.cause.fmt(f)
     }
 }
 
-impl std::error::Error for StoreError {
-    fn source(&self) -> Option<&(dyn std::error::Error + 'static)> {
-        self.0.source()
+impl Error for StoreError {
+    fn source(&self) -> Option<&(dyn Error + 'static)> {
+        self.cause.source()
     }
 }
 
-impl From<crate::wal::LogError> for StoreError {
-    fn from(error: crate::wal::LogError) -> Self {
-        StoreError::new(error)
+impl From<LogError> for StoreError {
+    fn from(error: LogError) -> Self {
+        StoreError {
+            is_file_error: matches!(error, LogError::Io { .. }),
+            ..StoreError::new(error)
+        }
     }
 }

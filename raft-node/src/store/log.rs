@@ -10,7 +10,8 @@ use crate::wal::{Wal, WalReader};
 
 /// Stores the entries of the log.
 ///
-/// After an error, a node makes no further calls.
+/// After an error, a node makes no further calls, unless [`compact`](LogStore::compact) or
+/// [`shrink`](LogStore::shrink) found the [disk full](StoreError::is_storage_full).
 pub trait LogStore: Send + 'static {
     /// Reads the log while it is being written.
     type Reader: LogReader;
@@ -39,6 +40,15 @@ pub trait LogStore: Send + 'static {
     /// snapshot, or by the state machine's own files. Some of them may be kept if that is more
     /// efficient.
     fn compact(&mut self, index: Index) -> Result<(), StoreError>;
+
+    /// Frees the space of the oldest entries, until the log takes about `bytes` bytes or less.
+    /// Keeps all entries after `index`, because only the others are covered by a durable state.
+    ///
+    /// By default, this does nothing, so only the number of entries is limited.
+    fn shrink(&mut self, index: Index, bytes: u64) -> Result<(), StoreError> {
+        let _ = (index, bytes);
+        Ok(())
+    }
 }
 
 /// Reads a log. Clones read the same log.
@@ -91,6 +101,10 @@ impl<D: Directory> LogStore for Wal<D> {
 
     fn compact(&mut self, index: Index) -> Result<(), StoreError> {
         Ok(Wal::compact(self, index)?)
+    }
+
+    fn shrink(&mut self, index: Index, bytes: u64) -> Result<(), StoreError> {
+        Ok(Wal::shrink(self, index, bytes)?)
     }
 }
 

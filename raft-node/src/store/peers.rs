@@ -16,7 +16,8 @@ pub trait PeerStore: Send + 'static {
     /// The addresses that were saved last.
     fn load(&self) -> Result<BTreeMap<NodeId, String>, StoreError>;
 
-    /// Saves these addresses.
+    /// Saves these addresses. If a running node finds the
+    /// [disk full](StoreError::is_storage_full), it tries again later.
     fn save(&mut self, peers: &BTreeMap<NodeId, String>) -> Result<(), StoreError>;
 }
 
@@ -45,8 +46,7 @@ impl<D: Directory> PeerFile<D> {
     }
 
     fn failed(&self, doing: &str, error: &io::Error) -> StoreError {
-        let file = self.directory.describe(NAME);
-        StoreError::new(format!("cannot {doing} {file}: {error}"))
+        StoreError::file(&self.directory, doing, NAME, error)
     }
 }
 
@@ -96,6 +96,11 @@ impl<D: Directory> PeerStore for PeerFile<D> {
     }
 
     fn save(&mut self, peers: &BTreeMap<NodeId, String>) -> Result<(), StoreError> {
+        disk::discard(&self.directory, UNFINISHED);
+        // A node saves the addresses at every start, which must also work on a full disk.
+        if self.directory.open(NAME).is_ok() && self.load().is_ok_and(|saved| saved == *peers) {
+            return Ok(());
+        }
         let lines = peers
             .iter()
             .map(|(id, address)| format!("{id}={address}\n"));
@@ -107,7 +112,10 @@ impl<D: Directory> PeerStore for PeerFile<D> {
             self.directory.rename(UNFINISHED, NAME)?;
             self.directory.sync_names()
         };
-        write().map_err(|error| self.failed("write", &error))
+        write().map_err(|error| {
+            disk::discard(&self.directory, UNFINISHED);
+            self.failed("write", &error)
+        })
     }
 }
 

@@ -110,10 +110,7 @@ impl<D: Directory> StableFile<D> {
     }
 
     fn failed(&self, doing: &str, error: &io::Error) -> StoreError {
-        StoreError::new(format!(
-            "cannot {doing} {}: {error}",
-            self.directory.describe(NAME)
-        ))
+        StoreError::file(&self.directory, doing, NAME, error)
     }
 
     fn read(&self) -> Result<Option<(u64, Stable)>, StoreError> {
@@ -213,7 +210,10 @@ impl<D: Directory> StableStore for StableFile<D> {
             self.directory.rename(UNFINISHED, NAME)?;
             self.directory.sync_names()
         };
-        write().map_err(|error| self.failed("write", &error))
+        write().map_err(|error| {
+            disk::discard(&self.directory, UNFINISHED);
+            self.failed("write", &error)
+        })
     }
 }
 

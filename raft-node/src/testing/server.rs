@@ -14,7 +14,9 @@ use crate::store::{
 };
 use crate::testing::SimulatedDirectory;
 use crate::wal::{Wal, WalReader, WalSettings};
-use crate::work::{Applying, Limits, Recovered, SaveRules, SnapshotImage, Storing, recover};
+use crate::work::{
+    Applying, Limits, Made, NotSaved, Recovered, SaveRules, SnapshotImage, Storing, recover,
+};
 
 pub(super) type Log = Wal<SimulatedDirectory>;
 pub(super) type Reader = WalReader<SimulatedDirectory>;
@@ -59,7 +61,7 @@ pub(super) enum Task {
     Apply(Apply),
     Restore(SnapshotInfo, SnapshotReader<SimulatedDirectory>),
     Read(ReadyReads<u64>),
-    /// Take a snapshot for another node.
+    /// Take a snapshot.
     Snapshot,
 }
 
@@ -246,12 +248,13 @@ impl<M: Machine> Running<M> {
                 Vec::new()
             }
         };
-        let saved = self.applying.save_if_due().map_err(StoreError::new)?;
-        if let Some(index) = saved {
-            self.unneeded.push(self.core.saved(index));
+        match self.applying.save_if_due() {
+            Ok(Some(index)) => self.unneeded.push(self.core.saved(index)),
+            Ok(None) | Err(NotSaved::NoSpace(_)) => {}
+            Err(NotSaved::Fatal(why)) => return Err(StoreError::new(why).into()),
         }
         if self.image.is_none() {
-            self.image = self.applying.image_if_due().map_err(StoreError::new)?;
+            self.image = self.applying.image_if_due()?;
         }
         Ok(reads)
     }
@@ -277,8 +280,13 @@ impl<M: Machine> Running<M> {
         let image = self.image.take();
         let has_image = image.is_some();
         if let Some(image) = image {
-            let info = image.write(&self.snapshots)?;
-            self.unneeded.push(self.core.made_snapshot(&info));
+            match image.make(&self.snapshots) {
+                Ok(Made::Stored(info)) => self.unneeded.push(self.core.made_snapshot(&info)),
+                Ok(Made::Streamed(info)) => self.core.offered_snapshot(&info),
+                Err(error) if error.is_storage_full() => self.core.snapshot_failed()?,
+                // A real node would carry on, but a test should learn of the failure.
+                Err(error) => return Err(error.into()),
+            }
         }
         for unneeded in std::mem::take(&mut self.unneeded) {
             self.storing.compact(unneeded)?;

@@ -49,6 +49,8 @@ struct State {
     operations: u64,
     /// The number of the first operation that fails. All later ones fail too.
     fail_at: Option<u64>,
+    /// The maximum total length of the files, in bytes.
+    capacity: Option<u64>,
 }
 
 #[derive(Clone, Debug)]
@@ -113,6 +115,7 @@ impl SimulatedDirectory {
         let state = State {
             durable_names: names.clone(),
             names,
+            capacity: state.capacity,
             ..State::default()
         };
         SimulatedDirectory {
@@ -130,6 +133,17 @@ impl SimulatedDirectory {
     pub fn fail_after(&self, operations: u64) {
         let mut state = lock(&self.state);
         state.fail_at = Some(state.operations + operations);
+    }
+
+    /// Limits the total length of the files to `bytes`. An operation that would make the files
+    /// grow beyond the limit fails with [`StorageFull`](io::ErrorKind::StorageFull).
+    pub fn set_capacity(&self, bytes: u64) {
+        lock(&self.state).capacity = Some(bytes);
+    }
+
+    /// The total length of the files, in bytes.
+    pub fn used(&self) -> u64 {
+        lock(&self.state).used()
     }
 
     /// The contents of a file.
@@ -169,6 +183,26 @@ impl SimulatedDirectory {
 }
 
 impl State {
+    fn used(&self) -> u64 {
+        let lengths = self.names.values().map(|file| lock(file).bytes.len());
+        lengths.sum::<usize>() as u64
+    }
+
+    fn free(&self) -> Option<u64> {
+        Some(self.capacity?.saturating_sub(self.used()))
+    }
+
+    /// Fails unless a file can grow from the length `from` to the length `to`.
+    fn check_growth(&self, from: u64, to: u64) -> io::Result<()> {
+        if self
+            .free()
+            .is_some_and(|free| free < to.saturating_sub(from))
+        {
+            return Err(io::ErrorKind::StorageFull.into());
+        }
+        Ok(())
+    }
+
     fn change(&mut self, change: NameChange) {
         match &change {
             NameChange::Set(name, contents) => {
@@ -209,6 +243,7 @@ impl Directory for SimulatedDirectory {
     type File = SimulatedFile;
 
     fn create(&self, name: &str, length: u64) -> io::Result<SimulatedFile> {
+        lock(&self.state).check_growth(0, length)?;
         let length = usize::try_from(length).map_err(io::Error::other)?;
         let contents = Arc::new(Mutex::new(Contents {
             bytes: vec![0; length],
@@ -260,6 +295,10 @@ impl Directory for SimulatedDirectory {
     fn describe(&self, name: &str) -> String {
         format!("simulated/{name}")
     }
+
+    fn available_space(&self) -> Option<u64> {
+        lock(&self.state).free()
+    }
 }
 
 impl DataFile for SimulatedFile {
@@ -277,7 +316,8 @@ impl DataFile for SimulatedFile {
     }
 
     fn write_at(&self, bytes: &[u8], offset: u64) -> io::Result<()> {
-        let _operating = self.directory.operate()?;
+        let state = self.directory.operate()?;
+        state.check_growth(self.length()?, offset + bytes.len() as u64)?;
         let mut contents = lock(&self.contents);
         let begin = usize::try_from(offset).map_err(io::Error::other)?;
         let end = begin + bytes.len();
@@ -289,7 +329,8 @@ impl DataFile for SimulatedFile {
     }
 
     fn set_length(&self, length: u64) -> io::Result<()> {
-        let _operating = self.directory.operate()?;
+        let state = self.directory.operate()?;
+        state.check_growth(self.length()?, length)?;
         let length = usize::try_from(length).map_err(io::Error::other)?;
         lock(&self.contents).bytes.resize(length, 0);
         Ok(())

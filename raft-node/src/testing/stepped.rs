@@ -242,6 +242,27 @@ impl<M: Machine> SteppedCluster<M> {
         })
     }
 
+    /// Makes a node apply its committed entries and take a snapshot, and returns the state machine
+    /// that is restored from that snapshot. Compare it with [`machine`](SteppedCluster::machine) to
+    /// test that your state survives a snapshot. Unless the machine keeps its own state, the node
+    /// also stores the snapshot, and uses it at its next [`restart`](SteppedCluster::restart).
+    ///
+    /// # Errors
+    /// Fails if the state cannot be written, or cannot be read back.
+    pub fn snapshot(&mut self, node: NodeId) -> Result<M, NodeFailed> {
+        self.apply(node)?;
+        let applying = &self.running(node)?.applying;
+        let restored = applying.round_trip().map_err(|why| failed(node, &why))?;
+        if !applying.keeps_state() {
+            self.with(node, |running| {
+                running.to_apply.push_back(Task::Snapshot);
+                Ok(())
+            })?;
+            self.apply(node)?;
+        }
+        Ok(restored)
+    }
+
     /// Whether a node has entries that are committed but not applied yet.
     pub fn has_to_apply(&self, node: NodeId) -> bool {
         self.running(node)

@@ -4,6 +4,7 @@
 //! An interrupted transfer is resumed where it stopped. Neither side has more than one piece in
 //! memory.
 
+use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -18,7 +19,8 @@ use super::incoming::{Arrival, Inbox};
 use super::links::{Local, open, printable};
 use super::stream::{FrameReader, FrameWriter, StreamError};
 use crate::core::{referred, snapshot_in};
-use crate::store::{SnapshotInfo, SnapshotStore};
+use crate::store::{SnapshotInfo, SnapshotStore, StoreError};
+use crate::work::{Chore, Upkeep};
 
 /// The size of a piece in bytes.
 const PIECE: usize = 256 << 10;
@@ -42,6 +44,7 @@ pub(crate) struct SendingSnapshots<T, N> {
     pub(crate) local: Arc<Local>,
     pub(crate) inbox: Inbox,
     pub(crate) snapshots: N,
+    pub(crate) upkeep: Upkeep,
 }
 
 impl<T: Transport, N: SnapshotStore> SendingSnapshots<T, N> {
@@ -52,7 +55,9 @@ impl<T: Transport, N: SnapshotStore> SendingSnapshots<T, N> {
         let outcome = match sent {
             Ok(()) => SnapshotOutcome::Arrived,
             Err(why) => {
-                tracing::warn!("cannot send a snapshot to node {to}: {why}");
+                let what = format!("cannot send a snapshot to node {to}");
+                let failures = &self.upkeep.failures;
+                failures.record(Chore::SnapshotSend, what, &StoreError::new(why));
                 SnapshotOutcome::Failed
             }
         };
@@ -70,16 +75,22 @@ impl<T: Transport, N: SnapshotStore> SendingSnapshots<T, N> {
         let sent = Arc::new(sent);
         let mut furthest = 0;
         let mut attempts = 0;
+        let mut cause = None;
         for address in addresses.iter().cycle() {
             let mut at = 0;
             let why = match self.attempt(&message, address, &sent, &info, &mut at).await {
                 Ok(()) => return Ok(()),
                 Err(why) => why,
             };
-            attempts = if at > furthest { 0 } else { attempts + 1 };
-            furthest = furthest.max(at);
+            if at > furthest {
+                (furthest, attempts, cause) = (at, 0, None);
+            } else {
+                attempts += 1;
+            }
+            // Report what stopped the progress: the later failures may only be its consequences.
+            let cause = cause.get_or_insert(why);
             if attempts == ATTEMPTS {
-                return Err(why);
+                return Err(std::mem::take(cause));
             }
             sleep(PAUSE).await;
         }
@@ -112,7 +123,7 @@ impl<T: Transport, N: SnapshotStore> SendingSnapshots<T, N> {
                 let mut piece = vec![0; PIECE];
                 let read = snapshots.read_sent(&sent, &mut piece, from)?;
                 piece.truncate(read);
-                Ok::<_, crate::store::StoreError>(piece)
+                Ok::<_, StoreError>(piece)
             });
             let piece = read.await?.map_err(|error| error.to_string())?;
             if piece.is_empty() {
@@ -120,9 +131,34 @@ impl<T: Transport, N: SnapshotStore> SendingSnapshots<T, N> {
             }
             *at += piece.len() as u64;
             let piece = Question::Piece(Bytes::from(piece));
-            writer.send(&piece).await.map_err(failed)?;
+            if let Err(error) = writer.send(&piece).await {
+                // The receiver may have given its reason before it closed the connection.
+                let reason = timeout(PAUSE, refusal(&mut reader)).await;
+                return Err(reason.ok().flatten().unwrap_or_else(|| failed(error)));
+            }
+            if *at < info.length {
+                tokio::select! {
+                    biased;
+                    reason = refusal(&mut reader) => {
+                        return Err(reason.unwrap_or_else(|| failed(StreamError::Closed)));
+                    }
+                    () = std::future::ready(()) => {}
+                }
+            }
         }
         arrived(&mut reader, CHECK_TIME).await.map(|_| ())
+    }
+}
+
+fn refused(why: &str) -> String {
+    format!("that node reports: {}", printable(why))
+}
+
+/// Waits for a frame during a transfer. Returns the receiver's reason if it has given up.
+async fn refusal<R: AsyncRead + Unpin>(reader: &mut FrameReader<R>) -> Option<String> {
+    match reader.next::<Reply>().await {
+        Ok((Reply::Unusable(why), _)) => Some(refused(&why)),
+        _ => None,
     }
 }
 
@@ -134,59 +170,108 @@ async fn arrived<R: AsyncRead + Unpin>(
     match timeout(limit, reader.next::<Reply>()).await {
         Err(_) => Err(StreamError::Silent.to_string()),
         Ok(Ok((Reply::Arrived(length), _))) => Ok(length),
-        Ok(Ok((Reply::Unusable(why), _))) => Err(printable(&why)),
+        Ok(Ok((Reply::Unusable(why), _))) => Err(refused(&why)),
         Ok(Ok(_)) => Err(StreamError::Unexpected.to_string()),
         Ok(Err(error)) => Err(error.to_string()),
     }
 }
 
-/// Receives a snapshot. Returns its length, or the reason why it cannot be used.
+/// Why a snapshot was not received.
+enum NotReceived {
+    /// The transfer can be resumed.
+    Connection(StreamError),
+    Store(StoreError),
+}
+
+impl From<StreamError> for NotReceived {
+    fn from(error: StreamError) -> Self {
+        NotReceived::Connection(error)
+    }
+}
+
+/// Receives a snapshot, and returns its length. If it cannot be stored, removes what has arrived,
+/// tells the sender why, and returns `None`.
 pub(super) async fn receive<N: SnapshotStore, S: AsyncRead + AsyncWrite>(
-    snapshots: &N,
+    (snapshots, upkeep): (&N, &Upkeep),
     message: &Message,
     reader: &mut FrameReader<ReadHalf<S>>,
     writer: &mut FrameWriter<WriteHalf<S>>,
-) -> Result<Result<u64, String>, StreamError> {
+) -> Result<Option<u64>, StreamError> {
     let Some(info) = snapshot_in(message).and_then(referred) else {
         return Err(StreamError::Unexpected);
     };
-    let length = info.length;
-    let store = snapshots.clone();
-    let begun = match blocking(move || store.receive(&info)).await {
-        Ok(Ok(begun)) => begun,
-        Ok(Err(error)) => return Ok(Err(error.to_string())),
-        Err(why) => return Ok(Err(why)),
+    let (length, needed) = (info.length, upkeep.space_to_install(info.length));
+    let error = match store(snapshots, info, needed, reader, writer).await {
+        Ok(()) => return Ok(Some(length)),
+        Err(NotReceived::Connection(error)) => return Err(error),
+        Err(NotReceived::Store(error)) => error,
     };
-    let (mut received, mut at) = begun;
+    let store = snapshots.clone();
+    let _ = blocking(move || store.discard_received()).await;
+    let what = format!("cannot receive a snapshot from node {}", message.from);
+    upkeep.failures.record(Chore::SnapshotReceive, what, &error);
+    writer.send(&Reply::Unusable(error.to_string())).await?;
+    // Closing a connection with unread data resets it, and the sender could lose the reason.
+    let drain = async { while reader.next::<Question>().await.is_ok() {} };
+    let _ = timeout(PIECE_TIME, drain).await;
+    Ok(None)
+}
+
+/// Stores the pieces of a snapshot, provided that the store has `needed` bytes for it.
+async fn store<N: SnapshotStore, S: AsyncRead + AsyncWrite>(
+    snapshots: &N,
+    info: SnapshotInfo,
+    needed: u64,
+    reader: &mut FrameReader<ReadHalf<S>>,
+    writer: &mut FrameWriter<WriteHalf<S>>,
+) -> Result<(), NotReceived> {
+    let length = info.length;
+    let begin = move |store: &N| {
+        let (received, at) = store.receive(&info)?;
+        match store.available_space() {
+            Some(free) if free < needed.saturating_sub(at) => Err(no_room(needed, free + at)),
+            _ => Ok((received, at)),
+        }
+    };
+    let (mut received, mut at) = with_store(snapshots, begin).await?;
     writer.send(&Reply::Arrived(at)).await?;
     while at < length {
         let next = timeout(PIECE_TIME, reader.next::<Question>()).await;
         let (question, _) = next.map_err(|_| StreamError::Silent)??;
         let Question::Piece(piece) = question else {
-            return Err(StreamError::Unexpected);
+            return Err(StreamError::Unexpected.into());
         };
         at += piece.len() as u64;
         if piece.is_empty() || at > length {
-            return Err(StreamError::Unexpected);
+            return Err(StreamError::Unexpected.into());
         }
-        let store = snapshots.clone();
-        let write = move || {
+        let write = move |store: &N| {
             let written = store.write_received(&mut received, &piece);
             written.map(|()| received)
         };
-        received = match blocking(write).await {
-            Ok(Ok(received)) => received,
-            Ok(Err(error)) => return Ok(Err(error.to_string())),
-            Err(why) => return Ok(Err(why)),
-        };
+        received = with_store(snapshots, write).await?;
     }
-    let store = snapshots.clone();
-    Ok(
-        match blocking(move || store.finish_received(received)).await {
-            Ok(finished) => finished.map(|()| length).map_err(|error| error.to_string()),
-            Err(why) => Err(why),
-        },
-    )
+    with_store(snapshots, move |store| store.finish_received(received)).await
+}
+
+fn no_room(needed: u64, free: u64) -> StoreError {
+    let why = format!(
+        "No space left on device: installing the snapshot needs {} MiB in the node's directory, \
+         but {} MiB are free",
+        needed.div_ceil(1 << 20),
+        free >> 20
+    );
+    StoreError::new(io::Error::new(io::ErrorKind::StorageFull, why))
+}
+
+async fn with_store<N: SnapshotStore, T: Send + 'static>(
+    snapshots: &N,
+    work: impl FnOnce(&N) -> Result<T, StoreError> + Send + 'static,
+) -> Result<T, NotReceived> {
+    let snapshots = snapshots.clone();
+    let done = blocking(move || work(&snapshots)).await;
+    let done = done.map_err(|_| StreamError::Closed)?;
+    done.map_err(NotReceived::Store)
 }
 
 /// Runs blocking file operations in a separate thread.

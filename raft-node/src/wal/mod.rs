@@ -22,13 +22,14 @@ mod reader;
 mod recover;
 mod scan;
 mod segment;
+mod space;
 
 use std::io;
 use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
 
 use raft_kernel::{Entry, EntryId, Index};
 
-use crate::disk::{DataFile, Directory};
+use crate::disk::{self, DataFile, Directory};
 pub use error::{Damage, LogError};
 use frame::{About, Builder};
 pub use inspect::{LogReport, SegmentReport, inspect, read_stopped};
@@ -43,7 +44,8 @@ const SECTOR: usize = 512;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct WalSettings {
     /// The size of a segment in bytes. Disk space is reserved, and freed by compaction, in units of
-    /// this size. A write that exceeds this size gets a larger segment.
+    /// this size. A write that exceeds this size gets a larger segment. Segments are smaller while
+    /// less than four times this size is free.
     pub segment_bytes: u64,
     /// The maximum size of the entries cached in memory, in bytes. Older entries are read from the
     /// files.
@@ -343,9 +345,9 @@ impl<D: Directory> Wal<D> {
             next_frame: self.chain.next_frame,
             before,
             previous: self.chain.previous,
-            length: (segment::HEADER as u64 + length).max(self.settings.segment_bytes),
+            length: segment::HEADER as u64 + length,
         };
-        let next = create_segment(&self.directory, &header)?;
+        let next = self.create_fitting_segment(&header)?;
         let sealed = std::mem::replace(&mut self.segment, next);
         // Free the unused space. Nothing depends on the truncation, so it need not be durable.
         let _ = sealed.file.set_length(sealed.end);
@@ -378,7 +380,10 @@ fn create_segment<D: Directory>(
         Ok(file)
     };
     // ANCHOR_END: create
-    let file = create().map_err(|error| failed(directory, "create", header.number, error))?;
+    let file = create().map_err(|error| {
+        disk::discard(directory, segment::UNFINISHED);
+        failed(directory, "create", header.number, error)
+    })?;
     Ok(Segment {
         number: header.number,
         file,

@@ -13,7 +13,7 @@ use super::frame::Builder;
 use super::positions::{Place, Positions};
 use super::scan::{self, Chain, End, Found, Frames};
 use super::{Segment, Wal, WalSettings, create_segment, failed, lock, segment};
-use crate::disk::{DataFile, Directory};
+use crate::disk::{self, DataFile, Directory};
 
 /// The numbers of the segments in a directory, in order.
 pub(super) fn segments<D: Directory>(directory: &D) -> Result<Vec<u64>, LogError> {
@@ -85,6 +85,8 @@ pub(super) fn open<D: Directory>(directory: D, settings: WalSettings) -> Result<
     for number in &numbers {
         end = reading.read(&directory, *number, *number == last)?;
     }
+    disk::discard(&directory, segment::UNFINISHED);
+    disk::reserve::release_for_start(&directory);
     // The data may exist only in the page cache, because the process was killed before a sync or
     // because a sync failed. After a failed sync, the operating system considers the affected pages
     // clean, so later syncs skip them. Write the data again and sync it before relying on it.

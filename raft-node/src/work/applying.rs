@@ -5,11 +5,17 @@ use std::io::Read;
 
 use raft_kernel::{ApplyWork, ConfState, Entry, EntryId, Index, NodeId};
 
+use super::SnapshotImage;
 use super::recovery::restore;
 use crate::core::{Apply, ReadyReads};
-use crate::machine::{Image, Machine};
+use crate::disk;
+use crate::machine::Machine;
 use crate::replica::{Effect, Member, Replica};
-use crate::store::{Identity, SnapshotInfo, SnapshotStore, StoreError, WriteSnapshot};
+use crate::store::{Identity, SnapshotInfo, StoreError};
+
+/// A full disk stops the node once the entries since the last save exceed this many bytes, because
+/// the state machine holds their effects in memory.
+const MAX_UNSAVED: u64 = 256 << 20;
 
 /// When to make the state durable: as soon as either limit is reached.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -65,11 +71,12 @@ pub(crate) struct Members {
     pub(crate) version: u32,
 }
 
-/// A state that is to be written as a snapshot.
-pub(crate) struct SnapshotImage {
-    pub(crate) at: EntryId,
-    pub(crate) conf_state: ConfState,
-    pub(crate) image: Image,
+/// Why the state was not saved.
+pub(crate) enum NotSaved {
+    /// The disk is full. The state machine still works, and the log still has the entries.
+    NoSpace(StoreError),
+    /// The node must stop.
+    Fatal(String),
 }
 
 impl<M: Machine, R> Applying<M, R> {
@@ -212,7 +219,7 @@ impl<M: Machine, R> Applying<M, R> {
 
     /// Saves a state machine that keeps its own state, if a save is due. Returns the index of the
     /// last entry that the saved state includes.
-    pub(crate) fn save_if_due(&mut self) -> Result<Option<Index>, String> {
+    pub(crate) fn save_if_due(&mut self) -> Result<Option<Index>, NotSaved> {
         let is_due =
             || self.has_restored || self.has_reached_limit() || self.machine().wants_save();
         if !self.keeps_state || !is_due() {
@@ -225,49 +232,73 @@ impl<M: Machine, R> Applying<M, R> {
     /// entries again.
     pub(crate) fn save_at_end(&mut self) -> Result<(), String> {
         if self.keeps_state && (self.has_restored || self.entries > 0) {
-            self.save()?;
+            match self.save() {
+                Ok(_) => {}
+                Err(NotSaved::NoSpace(error)) => tracing::warn!(
+                    "cannot save the state machine: {error}. Nothing is lost: the next start \
+                     applies the log again"
+                ),
+                Err(NotSaved::Fatal(why)) => return Err(why),
+            }
         }
         Ok(())
     }
 
-    fn save(&mut self) -> Result<Index, String> {
+    fn save(&mut self) -> Result<Index, NotSaved> {
         let index = self.replica.applied().index;
-        match self.replica.save(&self.identity) {
+        let why = match self.replica.save(&self.identity) {
             Ok(true) => {
                 (self.entries, self.bytes, self.has_restored) = (0, 0, false);
-                Ok(index)
+                return Ok(index);
             }
-            Ok(false) => Err("the state machine no longer keeps its own state".to_owned()),
-            Err(error) => Err(format!(
-                "the state machine cannot save its state after entry {index}: {error}"
-            )),
-        }
+            Ok(false) => "the state machine no longer keeps its own state".to_owned(),
+            Err(error) if disk::is_full(&error) && self.bytes <= MAX_UNSAVED => {
+                return Err(NotSaved::NoSpace(StoreError::new(error)));
+            }
+            Err(error) => {
+                format!("the state machine cannot save its state after entry {index}: {error}")
+            }
+        };
+        Err(NotSaved::Fatal(why))
     }
 
-    /// Requests a snapshot for another node. This has an effect only if the state machine keeps its
-    /// own state: for other state machines, the node writes periodic snapshots.
+    /// Requests a snapshot: for another node, or because the last periodic one has failed.
     pub(crate) fn want_snapshot(&mut self) {
         self.is_snapshot_wanted = true;
     }
 
-    /// Returns an image of the state if a snapshot is due.
-    pub(crate) fn image_if_due(&mut self) -> Result<Option<SnapshotImage>, String> {
-        if self.keeps_state {
-            if !std::mem::take(&mut self.is_snapshot_wanted) {
-                return Ok(None);
-            }
-        } else {
-            if !self.has_reached_limit() {
-                return Ok(None);
-            }
-            (self.entries, self.bytes) = (0, 0);
+    /// Returns an image of the state if a snapshot is due. An error does not affect the state.
+    pub(crate) fn image_if_due(&mut self) -> Result<Option<SnapshotImage>, StoreError> {
+        let is_periodic = !self.keeps_state && self.has_reached_limit();
+        if !std::mem::take(&mut self.is_snapshot_wanted) && !is_periodic {
+            return Ok(None);
         }
-        let image = self.replica.image();
+        if !self.keeps_state {
+            (self.entries, self.bytes) = (0, 0);
+        } else if self.has_restored {
+            // A new snapshot would replace the received one, which is still the only durable state.
+            return Err(StoreError::new("the last snapshot is not saved yet"));
+        }
+        let image = || self.replica.image().map_err(StoreError::new);
         Ok(Some(SnapshotImage {
             at: self.replica.applied(),
             conf_state: self.replica.conf_state().clone(),
-            image: image.map_err(|error| format!("cannot take a snapshot: {error}"))?,
+            image: image()?,
+            twin: self.keeps_state.then(image).transpose()?,
         }))
+    }
+
+    /// Writes the state to memory, and restores a second state machine from it.
+    pub(crate) fn round_trip(&self) -> std::io::Result<M> {
+        let mut bytes = Vec::new();
+        self.replica.image()?(&mut bytes)?;
+        let (at, conf_state) = (self.applied(), self.replica.conf_state().clone());
+        Replica::<M>::restore(at, conf_state, &mut &bytes[..]).map(Replica::into_machine)
+    }
+
+    /// Whether the state machine keeps its own state.
+    pub(crate) fn keeps_state(&self) -> bool {
+        self.keeps_state
     }
 
     pub(crate) fn machine(&self) -> &M {
@@ -276,14 +307,5 @@ impl<M: Machine, R> Applying<M, R> {
 
     pub(crate) fn applied(&self) -> EntryId {
         self.replica.applied()
-    }
-}
-
-impl SnapshotImage {
-    /// Writes the snapshot, and returns once it is durable.
-    pub(crate) fn write<N: SnapshotStore>(self, snapshots: &N) -> Result<SnapshotInfo, StoreError> {
-        let mut writer = snapshots.create(self.at.index, self.at.term, &self.conf_state)?;
-        (self.image)(&mut writer).map_err(StoreError::new)?;
-        writer.finish()
     }
 }

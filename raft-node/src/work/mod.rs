@@ -2,11 +2,18 @@
 //! this code.
 
 mod applying;
+mod chores;
+mod imaging;
 mod recovery;
 mod storing;
 mod sync_times;
+mod upkeep;
 
-pub(crate) use applying::{Applied, Applying, Limits, Members, SaveRules, SnapshotImage};
+pub(crate) use applying::{Applied, Applying, Limits, Members, NotSaved, SaveRules};
+pub(crate) use chores::Chores;
+pub(crate) use imaging::{Made, SnapshotImage};
 pub(crate) use recovery::{Recovered, recover};
 pub(crate) use storing::Storing;
 pub use sync_times::SyncTimes;
+pub use upkeep::Failures;
+pub(crate) use upkeep::{Backoff, Chore, Upkeep};

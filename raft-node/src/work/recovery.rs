@@ -5,7 +5,8 @@ use std::path::Path;
 
 use super::Storing;
 use super::storing::{Source, last_of};
-use crate::core::Start;
+use crate::core::{LogLimit, Start};
+use crate::disk::RealDirectory;
 use crate::machine::Machine;
 use crate::replica::Replica;
 use crate::store::{LogStore, SnapshotInfo, SnapshotStore, Stable, StableStore, StoreError};
@@ -31,6 +32,9 @@ where
     N: SnapshotStore,
 {
     let identity = &saved.identity;
+    // Free this space first, because the state machine may need it to open its files.
+    snapshots.discard_created();
+    snapshots.discard_received();
     let opened = directory.map_or_else(|| Ok((M::new(), None)), M::open);
     let opened = opened.and_then(|(machine, note)| match note {
         None => Ok((Replica::begin(machine), false)),
@@ -39,7 +43,7 @@ where
     let (mut replica, has_saved) = opened
         .map_err(|error| StoreError::new(format!("cannot open the state machine: {error}")))?;
     let at = has_saved.then(|| replica.applied());
-    let (storing, found) = Storing::open(log, stable, snapshots.clone(), saved, at)?;
+    let (mut storing, found) = Storing::open(log, stable, snapshots.clone(), saved, at)?;
     let mut snapshot = None;
     if let Source::Snapshot(info) = found.source {
         let restored = restore(replica, &info, snapshots.open(&info)?);
@@ -61,7 +65,9 @@ where
         // The saved state has replaced all snapshots.
         storing.remove_snapshots()?;
         snapshot = None;
+        storing.upkeep.own_files = directory.map(RealDirectory::existing);
     }
+    storing.log_limit = LogLimit::usual(replica.applied().index);
     let start = Start {
         id: identity.node,
         log: storing.reader(),

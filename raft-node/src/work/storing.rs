@@ -4,11 +4,11 @@ use std::time::Instant;
 
 use raft_kernel::{AppendWork, EntryId, HardState, Index};
 
-use crate::core::{Unneeded, referred};
+use crate::core::{LogLimit, Unneeded, referred};
 use crate::store::{
     LogReader, LogStore, SnapshotInfo, SnapshotStore, Stable, StableStore, StoreError,
 };
-use crate::work::SyncTimes;
+use crate::work::{SyncTimes, Upkeep};
 
 /// The stores of a node.
 pub(crate) struct Storing<L, S, N> {
@@ -17,6 +17,9 @@ pub(crate) struct Storing<L, S, N> {
     snapshots: N,
     saved: Stable,
     sync_times: SyncTimes,
+    pub(super) upkeep: Upkeep,
+    /// The current limit on the size of the log.
+    pub(super) log_limit: LogLimit,
 }
 
 /// What the stores contain at startup.
@@ -52,6 +55,8 @@ impl<L: LogStore, S: StableStore, N: SnapshotStore> Storing<L, S, N> {
             snapshots,
             saved,
             sync_times: SyncTimes::default(),
+            upkeep: Upkeep::default(),
+            log_limit: LogLimit::default(),
         };
         let snapshot = storing.snapshots.newest()?;
         let reader = storing.log.reader();
@@ -100,6 +105,10 @@ impl<L: LogStore, S: StableStore, N: SnapshotStore> Storing<L, S, N> {
         self.sync_times.clone()
     }
 
+    pub(crate) fn upkeep(&self) -> Upkeep {
+        self.upkeep.clone()
+    }
+
     /// Makes all `works` durable, in order. If `sync_commit` is set, also makes the commit index
     /// durable. Otherwise, a crash may lose the commit index.
     ///
@@ -126,7 +135,11 @@ impl<L: LogStore, S: StableStore, N: SnapshotStore> Storing<L, S, N> {
                     let reader = self.snapshots.open(&info)?;
                     arrived.push((info, reader));
                 }
-                self.snapshots.remove_before(snapshot.index)?;
+                // If only a file operation fails, the next cleanup removes the old snapshots.
+                match self.snapshots.remove_before(snapshot.index) {
+                    Err(error) if !error.is_retryable() => return Err(error),
+                    _ => {}
+                }
             }
             self.log.append(&work.entries)?;
             if let Some(hard_state) = work.hard_state {
@@ -158,8 +171,16 @@ impl<L: LogStore, S: StableStore, N: SnapshotStore> Storing<L, S, N> {
 
     /// Removes the snapshots and log entries that are no longer needed.
     pub(crate) fn compact(&mut self, unneeded: Unneeded) -> Result<(), StoreError> {
-        self.snapshots.remove_before(unneeded.snapshots_before)?;
-        self.log.compact(unneeded.entries_to)
+        self.log_limit = unneeded.log_limit;
+        self.log.compact(unneeded.entries_to)?;
+        self.shrink_log()?;
+        self.snapshots.remove_before(unneeded.snapshots_before)
+    }
+
+    /// Removes the oldest entries if the log exceeds its limit, or if the disk is filling up.
+    pub(crate) fn shrink_log(&mut self) -> Result<(), StoreError> {
+        self.log
+            .shrink(self.log_limit.covered, self.log_limit.bytes)
     }
 }
 

@@ -13,9 +13,13 @@
 //! the bytes. This chaining detects damaged, missing and duplicated blocks, as well as blocks from
 //! another file. The last checksum verifies the whole snapshot.
 
-use std::io::{self, Read};
+use std::collections::hash_map::RandomState;
+use std::hash::{BuildHasher, Hasher};
+use std::io::{self, Read, Write};
 
 use raft_kernel::{ConfState, Index, NodeId, Term};
+
+use super::SnapshotInfo;
 
 /// The size of each block of the state except the last one, in bytes.
 pub(super) const BLOCK: usize = 64 << 10;
@@ -38,6 +42,33 @@ pub(super) struct Head {
 }
 
 impl Head {
+    /// The head of a new snapshot, with a random id.
+    pub(super) fn new(index: Index, term: Term, conf_state: &ConfState) -> Self {
+        Head {
+            id: RandomState::new().build_hasher().finish(),
+            index,
+            term,
+            conf_state: conf_state.clone(),
+        }
+    }
+
+    /// Describes the snapshot, which is `length` bytes long.
+    pub(super) fn into_info(self, length: u64) -> SnapshotInfo {
+        SnapshotInfo {
+            id: self.id,
+            index: self.index,
+            term: self.term,
+            conf_state: self.conf_state,
+            length,
+        }
+    }
+
+    /// The length of the snapshot in bytes, if its state takes `state_bytes`.
+    pub(super) fn length_with(&self, state_bytes: u64) -> u64 {
+        let blocks = state_bytes.div_ceil(BLOCK as u64) + 2;
+        self.encode().len() as u64 + state_bytes + blocks * BLOCK_HEADER as u64
+    }
+
     pub(super) fn encode(&self) -> Vec<u8> {
         let mut bytes = MAGIC.to_vec();
         bytes.extend_from_slice(&VERSION.to_le_bytes());
@@ -116,8 +147,64 @@ impl Fields<'_> {
     }
 }
 
+/// Writes a snapshot: divides the state into blocks.
+pub(super) struct BlockWriter<W> {
+    pub(super) to: W,
+    /// The bytes that do not fill a block yet.
+    block: Vec<u8>,
+    encoded: Vec<u8>,
+    checksum: u32,
+}
+
+impl<W: Write> BlockWriter<W> {
+    /// Writes the head.
+    pub(super) fn new(head: &Head, to: W) -> io::Result<Self> {
+        let mut writer = BlockWriter {
+            to,
+            block: head.encode(),
+            encoded: Vec::new(),
+            checksum: 0,
+        };
+        writer.write_block()?;
+        Ok(writer)
+    }
+
+    /// Writes the rest of the state, and the block that marks the end.
+    pub(super) fn finish(&mut self) -> io::Result<()> {
+        if !self.block.is_empty() {
+            self.write_block()?;
+        }
+        self.write_block()
+    }
+
+    fn write_block(&mut self) -> io::Result<()> {
+        self.encoded.clear();
+        let checksum = encode_block(self.checksum, &self.block, &mut self.encoded);
+        self.to.write_all(&self.encoded)?;
+        self.checksum = checksum;
+        self.block.clear();
+        Ok(())
+    }
+}
+
+impl<W: Write> Write for BlockWriter<W> {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        // Write a full block before taking new bytes, so that a failed call takes none.
+        if self.block.len() == BLOCK {
+            self.write_block()?;
+        }
+        let taken = bytes.len().min(BLOCK - self.block.len());
+        self.block.extend_from_slice(&bytes[..taken]);
+        Ok(taken)
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        Ok(())
+    }
+}
+
 /// Appends an encoded block to `into`. Returns its checksum, which the next block needs.
-pub(super) fn encode_block(previous: u32, bytes: &[u8], into: &mut Vec<u8>) -> u32 {
+fn encode_block(previous: u32, bytes: &[u8], into: &mut Vec<u8>) -> u32 {
     let length = u32::try_from(bytes.len()).unwrap_or(u32::MAX).to_le_bytes();
     let checksum = checksum(previous, length, bytes);
     into.extend_from_slice(&length);

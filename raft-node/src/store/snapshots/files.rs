@@ -1,15 +1,20 @@
 //! Snapshots as files in a directory.
 
-use std::collections::hash_map::RandomState;
-use std::hash::{BuildHasher, Hasher};
 use std::io::{self, Read, Write};
+use std::sync::Arc;
 
-use raft_kernel::{ConfState, Index, Term};
+use raft_kernel::{ConfState, EntryId, Index, Term};
 
-use super::blocks::{BLOCK, Blocks, Head, encode_block};
+use super::blocks::{BlockWriter, Blocks, Head};
+use super::streams::{Stream, Streams};
 use super::{SnapshotInfo, SnapshotStore, WriteSnapshot};
-use crate::disk::{DataFile, Directory};
+use crate::disk::{self, DataFile, Directory};
+use crate::machine::Image;
 use crate::store::StoreError;
+
+/// A snapshot leaves this many bytes free for the log and the state machine. A smaller snapshot
+/// leaves only its own size, so that a small state on a small disk can still replace its log.
+const MARGIN: u64 = 64 << 20;
 
 const SUFFIX: &str = ".snapshot";
 
@@ -23,6 +28,7 @@ const RECEIVING: &str = "receiving.tmp";
 #[derive(Clone, Debug)]
 pub struct SnapshotFiles<D> {
     directory: D,
+    streams: Arc<Streams>,
 }
 
 fn name(index: Index, id: u64) -> String {
@@ -39,12 +45,14 @@ fn parse_name(file: &str) -> Option<(Index, u64)> {
 impl<D: Directory> SnapshotFiles<D> {
     /// Uses the snapshots in this directory.
     pub fn new(directory: D) -> Self {
-        SnapshotFiles { directory }
+        SnapshotFiles {
+            directory,
+            streams: Arc::default(),
+        }
     }
 
     fn failed(&self, doing: &str, name: &str, error: &io::Error) -> StoreError {
-        let file = self.directory.describe(name);
-        StoreError::new(format!("cannot {doing} {file}: {error}"))
+        StoreError::file(&self.directory, doing, name, error)
     }
 
     /// The index and id of every snapshot, oldest first.
@@ -93,37 +101,50 @@ impl<F: DataFile> Read for Sequential<F> {
     }
 }
 
-/// Writes a snapshot's state.
-pub struct SnapshotWriter<D: Directory> {
-    files: SnapshotFiles<D>,
+/// Appends to a temporary file, but fails before the disk is full.
+struct Appending<D: Directory> {
+    directory: D,
+    name: &'static str,
     file: D::File,
-    head: Head,
-    /// The bytes that do not fill a block yet.
-    block: Vec<u8>,
-    encoded: Vec<u8>,
-    checksum: u32,
     length: u64,
 }
 
-impl<D: Directory> SnapshotWriter<D> {
-    fn write_block(&mut self) -> io::Result<()> {
-        self.encoded.clear();
-        self.checksum = encode_block(self.checksum, &self.block, &mut self.encoded);
-        self.block.clear();
-        self.file.write_at(&self.encoded, self.length)?;
-        self.length += self.encoded.len() as u64;
+impl<D: Directory> Appending<D> {
+    fn append(&mut self, bytes: &[u8]) -> io::Result<()> {
+        let added = bytes.len() as u64;
+        if let Some(free) = self.directory.available_space()
+            && free < added + self.length.min(MARGIN)
+        {
+            let why = format!("No space left on device, except {free} bytes for the log");
+            return Err(io::Error::new(io::ErrorKind::StorageFull, why));
+        }
+        self.file.write_at(bytes, self.length)?;
+        self.length += added;
         Ok(())
     }
 }
 
+impl<D: Directory> Write for Appending<D> {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        let appended = self.append(bytes);
+        appended.map_err(|error| disk::named(&self.directory, "write", self.name, &error))?;
+        Ok(bytes.len())
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        Ok(())
+    }
+}
+
+/// Writes a snapshot's state.
+pub struct SnapshotWriter<D: Directory> {
+    head: Head,
+    blocks: BlockWriter<Appending<D>>,
+}
+
 impl<D: Directory> Write for SnapshotWriter<D> {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        let taken = bytes.len().min(BLOCK - self.block.len());
-        self.block.extend_from_slice(&bytes[..taken]);
-        if self.block.len() == BLOCK {
-            self.write_block()?;
-        }
-        Ok(taken)
+        self.blocks.write(bytes)
     }
 
     fn flush(&mut self) -> io::Result<()> {
@@ -133,24 +154,24 @@ impl<D: Directory> Write for SnapshotWriter<D> {
 
 impl<D: Directory> WriteSnapshot for SnapshotWriter<D> {
     fn finish(mut self) -> Result<SnapshotInfo, StoreError> {
+        self.blocks.finish().map_err(StoreError::new)?;
         let name = name(self.head.index, self.head.id);
-        let mut finish = || {
-            if !self.block.is_empty() {
-                self.write_block()?;
-            }
-            self.write_block()?;
-            self.file.sync()?;
-            self.files.directory.rename(UNFINISHED, &name)?;
-            self.files.directory.sync_names()
+        let Appending {
+            directory,
+            file,
+            length,
+            ..
+        } = self.blocks.to;
+        let finish = || {
+            file.sync()?;
+            directory.rename(UNFINISHED, &name)?;
+            directory.sync_names().inspect_err(|_| {
+                // Leave it under the name that `discard_created` removes.
+                let _ = directory.rename(&name, UNFINISHED);
+            })
         };
-        finish().map_err(|error| self.files.failed("write", &name, &error))?;
-        Ok(SnapshotInfo {
-            id: self.head.id,
-            index: self.head.index,
-            term: self.head.term,
-            conf_state: self.head.conf_state,
-            length: self.length,
-        })
+        finish().map_err(|error| StoreError::file(&directory, "write", &name, &error))?;
+        Ok(self.head.into_info(length))
     }
 }
 
@@ -183,16 +204,18 @@ impl<D: Directory> Read for SnapshotReader<D> {
 }
 
 /// A snapshot that is being sent.
-pub struct SentSnapshot<D: Directory> {
-    file: D::File,
-    name: String,
+pub struct SentSnapshot<D: Directory>(Sent<D::File>);
+
+enum Sent<F> {
+    /// A file, and its name.
+    File(F, String),
+    Stream(Stream),
 }
 
 /// A snapshot that is being received.
 pub struct ReceivedSnapshot<D: Directory> {
-    file: D::File,
+    to: Appending<D>,
     info: SnapshotInfo,
-    length: u64,
 }
 
 impl<D: Directory> SnapshotStore for SnapshotFiles<D> {
@@ -211,13 +234,7 @@ impl<D: Directory> SnapshotStore for SnapshotFiles<D> {
             let error = io::Error::other("the file belongs to another snapshot");
             return Err(self.failed("use", &name, &error));
         }
-        Ok(Some(SnapshotInfo {
-            id,
-            index,
-            term: head.term,
-            conf_state: head.conf_state,
-            length,
-        }))
+        Ok(Some(head.into_info(length)))
     }
 
     fn create(
@@ -226,27 +243,16 @@ impl<D: Directory> SnapshotStore for SnapshotFiles<D> {
         term: Term,
         conf_state: &ConfState,
     ) -> Result<SnapshotWriter<D>, StoreError> {
-        let head = Head {
-            id: RandomState::new().build_hasher().finish(),
-            index,
-            term,
-            conf_state: conf_state.clone(),
+        let head = Head::new(index, term, conf_state);
+        let file = self.directory.create(UNFINISHED, 0);
+        let file = Appending {
+            directory: self.directory.clone(),
+            name: UNFINISHED,
+            file: file.map_err(|error| self.failed("create", UNFINISHED, &error))?,
+            length: 0,
         };
-        let begin = || {
-            let file = self.directory.create(UNFINISHED, 0)?;
-            let mut writer = SnapshotWriter {
-                files: self.clone(),
-                file,
-                block: head.encode(),
-                head,
-                encoded: Vec::new(),
-                checksum: 0,
-                length: 0,
-            };
-            writer.write_block()?;
-            Ok(writer)
-        };
-        begin().map_err(|error| self.failed("create", UNFINISHED, &error))
+        let blocks = BlockWriter::new(&head, file).map_err(StoreError::new)?;
+        Ok(SnapshotWriter { head, blocks })
     }
 
     fn open(&self, snapshot: &SnapshotInfo) -> Result<SnapshotReader<D>, StoreError> {
@@ -260,10 +266,18 @@ impl<D: Directory> SnapshotStore for SnapshotFiles<D> {
     }
 
     fn send(&self, snapshot: &SnapshotInfo) -> Result<SentSnapshot<D>, StoreError> {
+        if let Some(stream) = self.streams.start(snapshot.id) {
+            return Ok(SentSnapshot(Sent::Stream(stream.map_err(StoreError::new)?)));
+        }
         let name = name(snapshot.index, snapshot.id);
-        let file = self.directory.open(&name);
-        let file = file.map_err(|error| self.failed("open", &name, &error))?;
-        Ok(SentSnapshot { file, name })
+        match self.directory.open(&name) {
+            Ok(file) => Ok(SentSnapshot(Sent::File(file, name))),
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Err(StoreError::new(format!(
+                "the snapshot at entry {} is no longer available",
+                snapshot.index
+            ))),
+            Err(error) => Err(self.failed("open", &name, &error)),
+        }
     }
 
     fn read_sent(
@@ -272,8 +286,13 @@ impl<D: Directory> SnapshotStore for SnapshotFiles<D> {
         buffer: &mut [u8],
         offset: u64,
     ) -> Result<usize, StoreError> {
-        let read = sent.file.read_at(buffer, offset);
-        read.map_err(|error| self.failed("read", &sent.name, &error))
+        match &sent.0 {
+            Sent::File(file, name) => {
+                let read = file.read_at(buffer, offset);
+                read.map_err(|error| self.failed("read", name, &error))
+            }
+            Sent::Stream(stream) => stream.read_at(buffer, offset).map_err(StoreError::new),
+        }
     }
 
     fn receive(&self, snapshot: &SnapshotInfo) -> Result<(ReceivedSnapshot<D>, u64), StoreError> {
@@ -291,9 +310,13 @@ impl<D: Directory> SnapshotStore for SnapshotFiles<D> {
         };
         let file = file.map_err(|error| self.failed("create", RECEIVING, &error))?;
         let received = ReceivedSnapshot {
-            file,
+            to: Appending {
+                directory: self.directory.clone(),
+                name: RECEIVING,
+                file,
+                length: arrived,
+            },
             info: snapshot.clone(),
-            length: arrived,
         };
         Ok((received, arrived))
     }
@@ -303,10 +326,7 @@ impl<D: Directory> SnapshotStore for SnapshotFiles<D> {
         received: &mut ReceivedSnapshot<D>,
         bytes: &[u8],
     ) -> Result<(), StoreError> {
-        let written = received.file.write_at(bytes, received.length);
-        written.map_err(|error| self.failed("write", RECEIVING, &error))?;
-        received.length += bytes.len() as u64;
-        Ok(())
+        received.to.write_all(bytes).map_err(StoreError::new)
     }
 
     fn finish_received(&self, received: ReceivedSnapshot<D>) -> Result<(), StoreError> {
@@ -320,11 +340,11 @@ impl<D: Directory> SnapshotStore for SnapshotFiles<D> {
             while !blocks.next()?.is_empty() {}
             let is_expected = (head.id, head.index, head.term) == (info.id, info.index, info.term)
                 && head.conf_state == info.conf_state
-                && blocks.offset == received.file.length()?;
+                && blocks.offset == received.to.file.length()?;
             if !is_expected {
                 return Err(io::Error::other("a different snapshot was received"));
             }
-            received.file.sync()?;
+            received.to.file.sync()?;
             self.directory
                 .rename(RECEIVING, &name(info.index, info.id))?;
             self.directory.sync_names()
@@ -337,6 +357,11 @@ impl<D: Directory> SnapshotStore for SnapshotFiles<D> {
     }
 
     fn remove_before(&self, index: Index) -> Result<(), StoreError> {
+        self.streams.remove_before(index);
+        // Nobody resumes the transfer of an obsolete snapshot.
+        if self.blocks(RECEIVING).is_ok_and(|it| it.head.index < index) {
+            self.discard_received();
+        }
         for (old, id) in self.names()?.into_iter().filter(|(old, _)| *old < index) {
             let name = name(old, id);
             let removed = self.directory.remove(&name);
@@ -344,147 +369,40 @@ impl<D: Directory> SnapshotStore for SnapshotFiles<D> {
         }
         Ok(())
     }
+
+    fn discard_created(&self) {
+        disk::discard(&self.directory, UNFINISHED);
+    }
+
+    fn discard_received(&self) {
+        disk::discard(&self.directory, RECEIVING);
+    }
+
+    fn available_space(&self) -> Option<u64> {
+        self.directory.available_space()
+    }
+
+    fn can_stream(&self) -> bool {
+        true
+    }
+
+    fn stream(
+        &self,
+        last: EntryId,
+        conf_state: &ConfState,
+        state_bytes: u64,
+        image: Image,
+    ) -> Result<SnapshotInfo, StoreError> {
+        let head = Head::new(last.index, last.term, conf_state);
+        let length = head.length_with(state_bytes);
+        self.streams.offer(head.clone(), image);
+        Ok(head.into_info(length))
+    }
+
+    fn end_streams(&self) {
+        self.streams.end();
+    }
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::testing::{Fate, SimulatedDirectory};
-
-    type Files = SnapshotFiles<SimulatedDirectory>;
-
-    fn make(files: &Files, index: Index, state: &[u8]) -> Result<SnapshotInfo, StoreError> {
-        let mut writer = files.create(index, 2, &ConfState::of_voters([1, 2, 3]))?;
-        writer.write_all(state).map_err(StoreError::new)?;
-        writer.finish()
-    }
-
-    fn state(files: &Files, info: &SnapshotInfo) -> Vec<u8> {
-        let mut bytes = Vec::new();
-        let read = files
-            .open(info)
-            .expect("the snapshot exists")
-            .read_to_end(&mut bytes);
-        read.expect("the snapshot is intact");
-        bytes
-    }
-
-    fn large() -> Vec<u8> {
-        (0..3 * BLOCK + 5).map(|at| at.to_le_bytes()[0]).collect()
-    }
-
-    #[test]
-    fn snapshots_round_trip_and_the_newest_is_found() {
-        let directory = SimulatedDirectory::new();
-        let files = SnapshotFiles::new(directory.clone());
-        assert_eq!(files.newest().expect("listing works"), None);
-        let empty = make(&files, 5, &[]).expect("the disk works");
-        let newest = make(&files, 40, &large()).expect("the disk works");
-        let files = SnapshotFiles::new(directory.after_crash(Fate::Lost));
-        assert_eq!(
-            files.newest().expect("listing works").as_ref(),
-            Some(&newest)
-        );
-        assert_eq!(state(&files, &newest), large());
-        assert_eq!(state(&files, &empty), []);
-        files.remove_before(40).expect("the disk works");
-        assert!(files.open(&empty).is_err() && files.open(&newest).is_ok());
-    }
-
-    #[test]
-    fn a_crash_leaves_the_old_snapshot_or_the_new_one() {
-        for operations in 0..30 {
-            let directory = SimulatedDirectory::new();
-            let files = SnapshotFiles::new(directory.clone());
-            let old = make(&files, 5, b"old").expect("the disk works");
-            directory.fail_after(operations);
-            let new = make(&files, 9, &large());
-            let files = SnapshotFiles::new(directory.after_crash(Fate::Lost));
-            let found = files
-                .newest()
-                .expect("listing works")
-                .expect("a snapshot exists");
-            match new {
-                Ok(new) => assert_eq!((state(&files, &new), found), (large(), new)),
-                Err(_) => assert_eq!((state(&files, &old), found), (b"old".to_vec(), old)),
-            }
-        }
-    }
-
-    #[test]
-    fn every_changed_byte_is_detected() {
-        let directory = SimulatedDirectory::new();
-        let files = SnapshotFiles::new(directory.clone());
-        let info = make(&files, 7, b"a short state").expect("the disk works");
-        let name = name(info.index, info.id);
-        let whole = directory.read(&name).expect("the file exists");
-        for at in 0..whole.len() {
-            let mut changed = whole.clone();
-            changed[at] ^= 4;
-            directory.write(&name, changed);
-            let read = files.open(&info).and_then(|mut reader| {
-                let read = reader.read_to_end(&mut Vec::new());
-                read.map_err(StoreError::new)
-            });
-            let error = read
-                .err()
-                .unwrap_or_else(|| panic!("byte {at}"))
-                .to_string();
-            assert!(error.contains(&name), "{error}");
-        }
-    }
-
-    #[test]
-    fn an_interrupted_transfer_is_resumed() {
-        let (ours, theirs) = (SimulatedDirectory::new(), SimulatedDirectory::new());
-        let (from, to) = (SnapshotFiles::new(ours), SnapshotFiles::new(theirs.clone()));
-        let info = make(&from, 7, &large()).expect("the disk works");
-        let sent = from.send(&info).expect("the snapshot exists");
-        from.remove_before(100).expect("the disk works");
-
-        let mut moved = 0;
-        let mut piece = vec![0; 1000];
-        let mut interruptions = 0;
-        loop {
-            let (mut received, arrived) = to.receive(&info).expect("the disk works");
-            assert_eq!(arrived, moved, "nothing is sent twice");
-            for _ in 0..50 {
-                let read = from
-                    .read_sent(&sent, &mut piece, moved)
-                    .expect("the file is still open");
-                to.write_received(&mut received, &piece[..read])
-                    .expect("the disk works");
-                moved += read as u64;
-            }
-            if moved == info.length {
-                to.finish_received(received)
-                    .expect("the snapshot is intact");
-                break;
-            }
-            interruptions += 1;
-        }
-        assert!(interruptions > 2);
-        let to = SnapshotFiles::new(theirs.after_crash(Fate::Lost));
-        assert_eq!(to.newest().expect("listing works").as_ref(), Some(&info));
-        assert_eq!(state(&to, &info), large());
-    }
-
-    #[test]
-    fn a_snapshot_damaged_in_transit_is_refused_and_removed() {
-        let directory = SimulatedDirectory::new();
-        let files = SnapshotFiles::new(directory);
-        let info = make(&files, 7, b"state").expect("the disk works");
-        let sent = files.send(&info).expect("the snapshot exists");
-        let mut bytes = vec![0; 1000];
-        let length = files
-            .read_sent(&sent, &mut bytes, 0)
-            .expect("the file is still open");
-        bytes[length - 10] ^= 1;
-        let (mut received, _) = files.receive(&info).expect("the disk works");
-        files
-            .write_received(&mut received, &bytes[..length])
-            .expect("the disk works");
-        assert!(files.finish_received(received).is_err());
-        assert_eq!(files.receive(&info).expect("the disk works").1, 0);
-    }
-}
+mod tests;

@@ -5,12 +5,14 @@
 
 mod blocks;
 mod files;
+mod streams;
 
 use std::io;
 
-use raft_kernel::{ConfState, Index, Term};
+use raft_kernel::{ConfState, EntryId, Index, Term};
 
 use super::StoreError;
+use crate::machine::Image;
 pub use files::{ReceivedSnapshot, SentSnapshot, SnapshotFiles, SnapshotReader, SnapshotWriter};
 
 /// Identifies and describes a snapshot.
@@ -31,6 +33,8 @@ pub struct SnapshotInfo {
 }
 
 /// Stores snapshots.
+///
+/// A failure to create, send or receive a snapshot does not stop the node: it tries again later.
 pub trait SnapshotStore: Clone + Send + Sync + 'static {
     /// Writes the state of a new snapshot.
     type Writer: WriteSnapshot;
@@ -81,6 +85,41 @@ pub trait SnapshotStore: Clone + Send + Sync + 'static {
 
     /// Removes all snapshots whose last entry is before `index`.
     fn remove_before(&self, index: Index) -> Result<(), StoreError>;
+
+    /// Frees the space of a snapshot that was [created](SnapshotStore::create) but not finished.
+    /// Called after such a failure, and when the node starts.
+    fn discard_created(&self) {}
+
+    /// Frees the space of a snapshot that was [received](SnapshotStore::receive) only in part.
+    /// Called when the store has failed during a transfer, and when the node starts.
+    fn discard_received(&self) {}
+
+    /// The number of bytes that are free for snapshots, or `None` if that is unknown.
+    fn available_space(&self) -> Option<u64> {
+        None
+    }
+
+    /// Whether this store implements [`stream`](SnapshotStore::stream).
+    fn can_stream(&self) -> bool {
+        false
+    }
+
+    /// Prepares a snapshot that is not stored, but produced from `image` while it is
+    /// [sent](SnapshotStore::send), which is possible only once. `image` writes `state_bytes`
+    /// bytes. The node uses this if a follower needs a snapshot and space is short.
+    fn stream(
+        &self,
+        last: EntryId,
+        conf_state: &ConfState,
+        state_bytes: u64,
+        image: Image,
+    ) -> Result<SnapshotInfo, StoreError> {
+        let _ = (last, conf_state, state_bytes, image);
+        Err(StoreError::new("this store cannot stream snapshots"))
+    }
+
+    /// Drops the images of all streamed snapshots. Called when the node stops.
+    fn end_streams(&self) {}
 }
 
 /// Writes the state of a new snapshot.

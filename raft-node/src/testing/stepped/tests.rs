@@ -3,6 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::*;
+use crate::disk::Directory;
 
 #[derive(Default, Serialize, Deserialize)]
 struct Counter(i64);
@@ -104,5 +105,68 @@ fn the_error_names_a_node_that_is_down() -> Done {
     let error = cluster.propose(1, &1);
     assert_eq!(error, Err(failed(1, "it is not running")));
     assert_eq!(cluster.kill(2), Err(failed(2, "it is not running")));
+    Ok(())
+}
+
+/// A state that cannot be read back while its note is `None`.
+#[derive(Default, Serialize, Deserialize)]
+struct Sparse {
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    note: Option<String>,
+    count: u64,
+}
+
+impl crate::StateMachine for Sparse {
+    type Command = Option<String>;
+    type Output = ();
+
+    fn apply(&mut self, note: Option<String>) {
+        (self.note, self.count) = (note, self.count + 1);
+    }
+}
+
+fn has_file(cluster: &SteppedCluster<Sparse>, suffix: &str) -> bool {
+    let names = cluster.disk(1).expect("node 1 exists").names();
+    let names = names.expect("listing works");
+    names.iter().any(|name| name.ends_with(suffix))
+}
+
+#[test]
+fn a_snapshot_on_request_shows_whether_the_state_can_be_restored() -> Done {
+    let mut cluster = SteppedCluster::<Sparse>::new(1)?;
+    cluster.propose(1, &Some("a".to_owned()))?;
+    cluster.settle()?;
+    assert_eq!(cluster.snapshot(1)?.note.as_deref(), Some("a"));
+    assert!(has_file(&cluster, ".snapshot"));
+
+    cluster.propose(1, &None)?;
+    cluster.settle()?;
+    let error = cluster.snapshot(1).err().expect("the state is unreadable");
+    assert!(error.why.contains("skip_serializing_if"), "{error}");
+    Ok(())
+}
+
+#[test]
+fn a_periodic_snapshot_that_finds_the_disk_full_is_removed_and_retried() -> Done {
+    let mut cluster = SteppedCluster::<Sparse>::new(1)?;
+    cluster.propose(1, &Some("a".repeat(100_000)))?;
+    cluster.settle()?;
+    let disk = cluster.disk(1).expect("node 1 exists").clone();
+    disk.set_capacity(disk.used() + 80_000);
+    cluster.with(1, |running| {
+        running.to_apply.push_back(Task::Snapshot);
+        Ok(())
+    })?;
+    let idle = |cluster: &mut SteppedCluster<Sparse>, ticks| {
+        (0..ticks).try_for_each(|_| cluster.tick(1).and_then(|()| cluster.settle()))
+    };
+    let before = disk.operations();
+    idle(&mut cluster, 100)?;
+    assert!(!has_file(&cluster, ".snapshot") && !has_file(&cluster, ".tmp"));
+    assert!(disk.operations() - before < 30, "the attempts slow down");
+
+    disk.set_capacity(u64::MAX);
+    idle(&mut cluster, 200)?;
+    assert!(has_file(&cluster, ".snapshot"));
     Ok(())
 }

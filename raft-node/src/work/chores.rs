@@ -1,0 +1,96 @@
+//! The work of the disk thread that no client waits for.
+
+use std::collections::BTreeMap;
+use std::time::{Duration, Instant};
+
+use raft_kernel::NodeId;
+
+use super::{Backoff, Chore, Storing};
+use crate::core::Unneeded;
+use crate::store::{LogStore, PeerStore, SnapshotStore, StableStore, StoreError};
+
+/// How often the log and the reserve are adjusted to the free space.
+const SPACE_CHECK: Duration = Duration::from_secs(2);
+
+/// Removes old data and saves addresses. After a failure, it tries again later.
+pub(crate) struct Chores<P> {
+    peers: P,
+    /// The addresses that are not saved yet.
+    addresses: Option<BTreeMap<NodeId, String>>,
+    /// What has yet to be removed, and the number of jobs that asked for it.
+    removal: Option<(Unneeded, usize)>,
+    backoff: Backoff,
+    /// When to look at the free space again.
+    next_check: Instant,
+}
+
+impl<P: PeerStore> Chores<P> {
+    pub(crate) fn new(peers: P) -> Self {
+        Chores {
+            peers,
+            addresses: None,
+            removal: None,
+            backoff: Backoff::default(),
+            next_check: Instant::now(),
+        }
+    }
+
+    pub(crate) fn set_addresses(&mut self, addresses: BTreeMap<NodeId, String>) {
+        self.addresses = Some(addresses);
+    }
+
+    pub(crate) fn add_removal(&mut self, unneeded: Unneeded) {
+        let (earlier, jobs) = self.removal.unwrap_or_default();
+        self.removal = Some((earlier.followed_by(unneeded), jobs + 1));
+    }
+
+    /// The time until [`run`](Chores::run) has something to do.
+    pub(crate) fn pause(&self) -> Duration {
+        let check = || self.next_check.saturating_duration_since(Instant::now());
+        self.backoff.remaining().unwrap_or_else(check)
+    }
+
+    /// Does what is due. Returns the number of removal jobs that have finished.
+    pub(crate) fn run<L: LogStore, S: StableStore, N: SnapshotStore>(
+        &mut self,
+        storing: &mut Storing<L, S, N>,
+    ) -> Result<usize, StoreError> {
+        if !self.backoff.is_over() {
+            return Ok(0);
+        }
+        let upkeep = storing.upkeep();
+        let mut has_failed = false;
+        let mut succeeded = |chore, what: &str, result: Result<(), StoreError>| match result {
+            Ok(()) => Ok(true),
+            Err(error) if error.is_retryable() => {
+                upkeep.failures.record(chore, what, &error);
+                has_failed = true;
+                Ok(false)
+            }
+            Err(error) => Err(error),
+        };
+        let (mut finished, cleanup) = (0, "cannot remove old data");
+        if let Some((unneeded, jobs)) = self.removal
+            && succeeded(Chore::Cleanup, cleanup, storing.compact(unneeded))?
+        {
+            (self.removal, finished) = (None, jobs);
+        }
+        if let Some(addresses) = &self.addresses {
+            let saved = self.peers.save(addresses);
+            if succeeded(Chore::Peers, "cannot save the members' addresses", saved)? {
+                self.addresses = None;
+            }
+        }
+        if Instant::now() >= self.next_check {
+            self.next_check = Instant::now() + SPACE_CHECK;
+            succeeded(Chore::Cleanup, cleanup, storing.shrink_log())?;
+            upkeep.refill_reserve();
+        }
+        if has_failed {
+            self.backoff.failed();
+        } else {
+            self.backoff.reset();
+        }
+        Ok(finished)
+    }
+}
