@@ -36,4 +36,4 @@ pub use core::{Error, Leadership, Reason};
 pub use machine::{Image, Machine, StateMachine};
 pub use node::{Builder, Files, Node, OpenStores, Replication, StartError, Status, Stores};
 pub use replica::{Content, MAX_SESSIONS, MAX_UNANSWERED, Member};
-pub use work::SyncTimes;
+pub use work::{Failures, SyncTimes};

@@ -15,6 +15,18 @@ use crate::codec;
 /// [`apply`](StateMachine::apply) must be deterministic: it may depend only on the state and the
 /// command, not on the time, random numbers, files, or the iteration order of a `HashMap`.
 ///
+/// The state, the commands and the outputs are stored in the format of `bincode`, which records the
+/// position of a field or variant but not its name. So:
+///
+/// - `skip_serializing_if`, `flatten`, `tag` and `untagged` do not work, and neither do types such
+///   as `serde_json::Value` that need a self-describing format.
+/// - Stored data becomes unreadable if you add, remove or reorder fields, even with
+///   `#[serde(default)]`. You can add variants at the end of an enum.
+///
+/// The node decodes each snapshot before it stores it, which briefly takes the memory of another
+/// copy of the state. If that fails, it logs a warning and keeps its whole log. To find out in a
+/// test, call [`SteppedCluster::snapshot`](crate::testing::SteppedCluster::snapshot).
+///
 /// ```
 /// use serde::{Deserialize, Serialize};
 ///
@@ -87,6 +99,10 @@ pub trait Machine: Send + 'static {
     /// Returns an image of the current state, which another thread then writes. Later commands must
     /// not affect the image. This method should be quick, because no commands are applied
     /// meanwhile.
+    ///
+    /// If this method or the image fails, the node discards the snapshot and tries again later. For
+    /// a machine that [keeps its own state](Machine::save), the node takes two images of the same
+    /// state, and uses one to measure it. They must have the same length.
     fn image(&self) -> io::Result<Image>;
 
     /// Restores a state from the output of an [`image`](Machine::image).
@@ -126,6 +142,10 @@ pub trait Machine: Send + 'static {
     /// Atomically makes the state durable together with `note`, the metadata that the node needs to
     /// resume. Returns whether this machine keeps its state in files of its own; the result must be
     /// the same on every call. No commands are applied during a save.
+    ///
+    /// An error stops the node, unless its kind is [`StorageFull`](io::ErrorKind::StorageFull) or
+    /// [`QuotaExceeded`](io::ErrorKind::QuotaExceeded). The machine must then still work: the node
+    /// applies up to 256 MiB of commands since the last save, and keeps trying to save.
     fn save(&mut self, note: &[u8]) -> io::Result<bool> {
         let _ = note;
         Ok(false)
@@ -172,7 +192,11 @@ impl<S: StateMachine> Machine for S {
     fn image(&self) -> io::Result<Image> {
         let mut bytes = Vec::new();
         codec::write(self, &mut bytes)?;
-        Ok(Box::new(move |to| to.write_all(&bytes)))
+        Ok(Box::new(move |to| {
+            // A snapshot replaces the log, so it must not be written unless it can be restored.
+            codec::verify::<S>(&bytes)?;
+            to.write_all(&bytes)
+        }))
     }
 
     fn restore(from: &mut dyn Read) -> io::Result<Self> {

@@ -315,6 +315,8 @@ where
                 let unneeded = self.core.made_snapshot(&info);
                 let _ = self.to_store.send(ToStore::Remove(unneeded));
             }
+            Done::SnapshotOffered(info) => self.core.offered_snapshot(&info),
+            Done::NoSnapshot => self.core.snapshot_failed()?,
             Done::Saved(index) => {
                 let unneeded = self.core.saved(index);
                 let _ = self.to_store.send(ToStore::Remove(unneeded));

@@ -29,7 +29,7 @@ use crate::core::{Error, Leadership, Reason};
 use crate::machine::Machine;
 use crate::timeline::{self, Step};
 use crate::transport::{Inbox, Local, Question, Reply, Transport, ask};
-use crate::work::SyncTimes;
+use crate::work::{Failures, SyncTimes};
 pub use builder::Builder;
 use driver::{Answer, Request};
 use membership::{Control, Membership};
@@ -76,6 +76,7 @@ pub struct Node<M: Machine> {
     membership: Membership,
     leadership: watch::Receiver<Leadership>,
     sync_times: SyncTimes,
+    failures: Failures,
     inbox: Inbox,
     leave: Arc<dyn Fn(NodeId, String) -> Leaving + Send + Sync>,
     introductions: mpsc::Sender<String>,
@@ -93,6 +94,7 @@ impl<M: Machine> Clone for Node<M> {
             membership: self.membership.clone(),
             leadership: self.leadership.clone(),
             sync_times: self.sync_times.clone(),
+            failures: self.failures.clone(),
             inbox: self.inbox.clone(),
             leave: Arc::clone(&self.leave),
             introductions: self.introductions.clone(),
@@ -225,6 +227,11 @@ impl<M: Machine> Node<M> {
     /// How long the disk takes to make the log durable.
     pub fn sync_times(&self) -> &SyncTimes {
         &self.sync_times
+    }
+
+    /// How often background work has failed and was postponed.
+    pub fn failures(&self) -> &Failures {
+        &self.failures
     }
 
     /// The id of this node.

@@ -53,6 +53,7 @@ impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
         let (leadership, current_leadership) = watch::channel(core.leadership());
 
         let (disk_reports, sync_times) = (reports.clone(), storing.sync_times());
+        let upkeep = storing.upkeep();
         // The directory is unlocked once no thread uses it, no matter how the node stops.
         let lock = Arc::new(lock);
         let held = Arc::clone(&lock);
@@ -62,7 +63,7 @@ impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
         };
         let state_machine = StateMachine::new(applying, to_apply);
         let shared_machine = Arc::clone(&state_machine.shared);
-        let store_of_snapshots = snapshots.clone();
+        let store_of_snapshots = (snapshots.clone(), upkeep.clone());
         let held = Arc::clone(&lock);
         let apply = move || {
             threads::apply(&shared_machine, &store_of_snapshots, &applied, &reports);
@@ -89,6 +90,7 @@ impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
                 local: Arc::clone(&local),
                 inbox: inbox.clone(),
                 snapshots: snapshots.clone(),
+                upkeep: upkeep.clone(),
             },
             to_store,
             state_machine,
@@ -104,6 +106,7 @@ impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
             inbox: inbox.clone(),
             host: membership.clone(),
             snapshots,
+            upkeep: upkeep.clone(),
             receiving: Arc::new(tokio::sync::Mutex::new(())),
         };
         let (introductions, to_contact) = mpsc::channel(16);
@@ -127,6 +130,7 @@ impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
             membership,
             leadership: current_leadership,
             sync_times,
+            failures: upkeep.failures,
             inbox,
             local,
             listening,

@@ -182,8 +182,11 @@ impl<M: Machine> Replica<M> {
     pub(crate) fn image(&self) -> io::Result<Image> {
         let mut cluster = Vec::new();
         self.cluster.write(&mut cluster)?;
+        let mut outputs = Vec::new();
+        codec::write(&self.cluster.sessions, &mut outputs)?;
         let machine = self.machine.image()?;
         Ok(Box::new(move |to| {
+            codec::verify::<sessions::Sessions<M::Output>>(&outputs)?;
             to.write_all(&cluster)?;
             machine(to)
         }))

@@ -20,6 +20,7 @@ use super::{Transport, Versions, snapshots};
 use crate::core::snapshot_in;
 use crate::replica::Member;
 use crate::store::SnapshotStore;
+use crate::work::Upkeep;
 
 /// The maximum number of incoming connections. A node needs two for each other member, and a few
 /// for joining nodes.
@@ -120,6 +121,7 @@ pub(crate) struct Accepting<H, N> {
     pub(crate) inbox: Inbox,
     pub(crate) host: H,
     pub(crate) snapshots: N,
+    pub(crate) upkeep: Upkeep,
     /// Held while a snapshot is being received, because only one is received at a time.
     pub(crate) receiving: Arc<tokio::sync::Mutex<()>>,
 }
@@ -253,13 +255,14 @@ impl<H: Host, N: SnapshotStore> Accepting<H, N> {
             let why = "another snapshot is being received".to_owned();
             return writer.send(&Reply::Unusable(why)).await;
         };
-        match snapshots::receive(&self.snapshots, &message, reader, writer).await? {
-            Ok(length) => {
+        let store = (&self.snapshots, &self.upkeep);
+        match snapshots::receive(store, &message, reader, writer).await? {
+            Some(length) => {
                 // Deliver the message before confirming the transfer.
                 self.deliver(Arrival::Message(message), 0).await?;
                 writer.send(&Reply::Arrived(length)).await
             }
-            Err(why) => writer.send(&Reply::Unusable(why)).await,
+            None => Ok(()),
         }
     }
 
