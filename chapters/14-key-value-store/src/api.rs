@@ -263,7 +263,8 @@ pub enum Error {
     KeyNotFound,
     /// A transaction would write the same key twice.
     DuplicateKey,
-    /// A transaction has too many comparisons or operations: see [`MAX_OPERATIONS`].
+    /// A transaction has too many comparisons or operations: see [`MAX_OPERATIONS`] and
+    /// [`MAX_WORK`].
     TooManyOperations,
     /// The revision was compacted.
     Compacted,
@@ -284,15 +285,25 @@ pub enum Error {
 /// The maximum number of comparisons in a transaction, and of operations in each of its branches. A
 /// nested transaction has a lower limit: its parent's limit, minus the length of the parent's
 /// longest list (`compare`, `success` or `failure`).
+///
+/// From cluster version 2 on, a transaction and those nested in it may together also run at most this
+/// many comparisons of ranges, and this many reads and deletions of ranges.
 pub const MAX_OPERATIONS: usize = 128;
 
-/// The maximum size of the keys and values that a transaction or a deletion may return, in bytes. A
-/// deletion returns the deleted keys and values only if `prev_kv` is set.
+/// The maximum size of the answer to a transaction or a deletion, in bytes. Each key counts with its
+/// value and 32 bytes of metadata. A deletion returns keys only if `prev_kv` is set. A value that a
+/// put keeps with `ignore_value` counts too.
 ///
-/// [`Store::apply`](crate::Store::apply) does not check this limit, so call
-/// [`View::check_answer`](crate::View::check_answer) before proposing such a command.
-/// [`View::txn`](crate::View::txn) checks the limit itself. A standalone [`Range`] has no limit.
+/// [`Store::apply`](crate::Store::apply) checks this limit from cluster version 2 on. Before that,
+/// call [`View::check_answer`](crate::View::check_answer) before proposing a command.
+/// [`View::txn`](crate::View::txn) always checks it. For a standalone [`Range`], see
+/// [`View::range_within`](crate::View::range_within).
 pub const MAX_ANSWER: usize = 128 << 20;
+
+/// The maximum number of bytes that the comparisons and operations of a transaction may read, apart
+/// from the one that reads the most. Each key that is visited counts as 256 additional bytes.
+/// This limit is checked wherever [`MAX_ANSWER`] is.
+pub const MAX_WORK: usize = 1 << 30;
 
 /// The maximum time to live of a lease, in seconds.
 pub const MAX_TTL: i64 = 9_000_000_000;
@@ -305,7 +316,9 @@ impl std::fmt::Display for Error {
             Error::LeaseProvided => "a lease was given together with `ignore_lease`",
             Error::KeyNotFound => "the key does not exist",
             Error::DuplicateKey => "the transaction writes a key twice",
-            Error::TooManyOperations => "the transaction has more than 128 operations",
+            Error::TooManyOperations => {
+                "the transaction has more than 128 operations, or reads too much"
+            }
             Error::Compacted => "the revision was compacted",
             Error::Future => "the revision does not exist yet",
             Error::LeaseNotFound => "the lease does not exist",

@@ -1,42 +1,92 @@
 //! Frees the space of compacted changes, a little at a time and in the background.
 
 use std::io;
-use std::sync::Arc;
+use std::sync::atomic::Ordering::Relaxed;
 
 use redb::ReadableTable;
 
 use crate::api::Revision;
-use crate::file::{CHANGES, META, PAST, SUMMARIES, Saved, failed, number, put_number};
+use crate::file::{File, failed};
+use crate::keeper::Step;
 use crate::layer::Place;
 use crate::reader::Shared;
+use crate::tables::{CHANGES, META, PAST, SUMMARIES, number, put_number};
 use crate::{record, summary};
 
-/// The maximum number of changes that one database transaction examines. The limit keeps the
-/// transaction short, because a save has to wait for it to end.
-const STEP: usize = 2_000;
+/// The limits for the number of changes that one database transaction examines. The upper one keeps
+/// the transaction short, because a save has to wait for it to end.
+const MIN_STEP: usize = 32;
+const MAX_STEP: usize = 2_000;
 
 /// A cleanup in progress. It covers the changes up to revision `to`, and resumes at `next`.
+#[derive(Clone, Copy)]
 pub(crate) struct Cleaning {
     to: Revision,
     next: Place,
+    /// The number of changes that the next step examines.
+    count: usize,
 }
 
-/// Examines up to [`STEP`] more changes at or before the compaction revision, and deletes earlier
-/// changes to the same keys. Returns whether there was anything to do.
-pub(crate) fn step(progress: &mut Option<Cleaning>, shared: &Shared) -> io::Result<bool> {
-    let saved = shared.view().state.saved;
-    let compacted = saved.file.number("compacted")?.unwrap_or(0);
-    let end = compacted.min(saved.file.number("indexed")?.unwrap_or(1));
-    let cleaned = saved.file.number("cleaned")?.unwrap_or(0);
-    let Cleaning { to, next } = progress.take().unwrap_or(Cleaning {
-        to: end,
+/// How many bytes a step should write. A step writes copies of the pages that it changes, and the
+/// originals become free only later. So this decides how much cleaning can grow the file.
+fn allowance(file: &File) -> io::Result<u64> {
+    let share = if file.disk.is_tight() {
+        0
+    } else {
+        file.size()? / 32
+    };
+    Ok(share.clamp(256 << 10, 16 << 20))
+}
+
+/// Deletes some more of the changes that compactions have discarded.
+pub(crate) fn step(progress: &mut Option<Cleaning>, shared: &Shared) -> io::Result<Step> {
+    let file = shared.file();
+    let compacted = file.number("compacted")?.unwrap_or(0);
+    let wanted = compacted.min(file.number("indexed")?.unwrap_or(1));
+    let cleaned = file.number("cleaned")?.unwrap_or(0);
+    let cleaning = progress.unwrap_or(Cleaning {
+        to: file.images.lowest().map_or(wanted, |kept| kept.min(wanted)),
         next: (cleaned, 0),
+        count: MIN_STEP,
     });
-    if to <= cleaned {
-        shared.set_freed(cleaned);
-        return Ok(false);
+    if cleaning.to <= cleaned {
+        // Nobody has to wait for an image, which may take hours.
+        shared.set_freed(wanted);
+        return Ok(if wanted > cleaned {
+            Step::Postponed
+        } else {
+            Step::Idle
+        });
     }
-    let txn = saved.file.begin_write()?;
+    // The database reuses no page that was freed after its oldest reader began. While that reader
+    // lasts, every step would take new space.
+    let (allowance, total) = (allowance(&file)?, file.bytes_cleaned.load(Relaxed));
+    if total - file.readers.lowest().unwrap_or(total) > allowance {
+        return Ok(Step::Postponed);
+    }
+    let before = file.disk.bytes_written();
+    let next = delete_outdated(&file, cleaning)?;
+    let written = file.disk.bytes_written() - before;
+    file.bytes_cleaned.fetch_add(written, Relaxed);
+    shared.refresh(0)?;
+    let count = cleaning.count as u64 * allowance / written.max(allowance / 2);
+    let count = usize::try_from(count).unwrap_or(MAX_STEP);
+    *progress = next.map(|next| Cleaning {
+        next,
+        count: count.clamp(MIN_STEP, MAX_STEP),
+        ..cleaning
+    });
+    if next.is_none() {
+        shared.set_freed(cleaning.to);
+    }
+    Ok(Step::Worked)
+}
+
+/// Examines the next changes at or before the compaction revision, and deletes earlier changes to
+/// the same keys. Returns where to resume, or `None` if the cleanup is complete.
+fn delete_outdated(file: &File, cleaning: Cleaning) -> io::Result<Option<Place>> {
+    let Cleaning { to, next, count } = cleaning;
+    let txn = file.begin_write()?;
     let mut meta = txn.open_table(META).map_err(failed)?;
     let mut changes = txn.open_table(CHANGES).map_err(failed)?;
     let mut past = txn.open_table(PAST).map_err(failed)?;
@@ -45,7 +95,7 @@ pub(crate) fn step(progress: &mut Option<Cleaning>, shared: &Shared) -> io::Resu
     for change in changes
         .range(next..=(to, u32::MAX))
         .map_err(failed)?
-        .take(STEP)
+        .take(count)
     {
         let (place, bytes) = change.map_err(failed)?;
         let (key, kv) = record::decode(bytes.value(), place.value().0)?;
@@ -76,21 +126,12 @@ pub(crate) fn step(progress: &mut Option<Cleaning>, shared: &Shared) -> io::Resu
     let bytes = number(&meta, "bytes")?.unwrap_or(0);
     let freed = Revision::try_from(freed).unwrap_or(Revision::MAX);
     put_number(&mut meta, "bytes", bytes.saturating_sub(freed))?;
-    let is_done = found.len() < STEP;
+    let is_done = found.len() < count;
     if is_done {
         put_number(&mut meta, "cleaned", to)?;
     }
     drop(meta);
     txn.commit().map_err(failed)?;
-    // The database reuses freed pages only when nobody is reading an older state. So switch the
-    // readers to the new state.
-    let saved = Arc::new(Saved::read(&saved.file)?);
-    shared.change_state(|state| state.with_saved(saved, 0));
-    if is_done {
-        shared.set_freed(to);
-    } else if let Some(((revision, position), ..)) = found.last() {
-        let next = (*revision, position.saturating_add(1));
-        *progress = Some(Cleaning { to, next });
-    }
-    Ok(true)
+    let last = found.last().filter(|_| !is_done);
+    Ok(last.map(|((revision, position), ..)| (*revision, position.saturating_add(1))))
 }

@@ -32,6 +32,11 @@ impl Changes {
 }
 
 impl Event {
+    /// The size of the key and its new value, in bytes.
+    pub(crate) fn bytes(&self) -> usize {
+        self.kv.key.len() + self.kv.value.len()
+    }
+
     /// Whether the key existed before this change, but [`prev_kv`](Event::prev_kv) is `None`.
     pub fn lacks_previous(&self) -> bool {
         self.prev_kv.is_none() && (self.is_delete || self.kv.version > 1)
@@ -78,7 +83,7 @@ impl View {
                 let revision = event.kv.mod_revision;
                 let is_available = revision > self.compacted.unwrap_or(0);
                 if event.lacks_previous() && is_available && kept.has_room() {
-                    event.prev_kv = self.state.get(&event.kv.key, revision - 1)?;
+                    event.prev_kv = self.explain(self.state.get(&event.kv.key, revision - 1))?;
                 }
                 event.prev_kv = event.prev_kv.take().and_then(|kv| kept.keep(kv));
                 bytes += event.prev_kv.as_ref().map_or(0, |kv| kv.value.len());
@@ -103,7 +108,7 @@ impl View {
         let mut found: Vec<Arc<Changes>> = Vec::new();
         let mut bytes = 0;
         if from <= self.state.saved.indexed {
-            found = self.saved_events(from, max_bytes)?;
+            found = self.explain(self.saved_events(from, max_bytes))?;
             bytes = found.iter().map(|changes| changes.bytes()).sum();
         }
         let mut next = found.last().map_or(from, |last| last.revision + 1);
@@ -133,7 +138,7 @@ impl View {
         let mut found: Vec<Changes> = Vec::new();
         let mut bytes = 0;
         let range = (from, 0)..=(saved.indexed, u32::MAX);
-        for entry in redb::ReadableTable::range(&saved.changes, range).map_err(failed)? {
+        for entry in redb::ReadableTable::range(&saved.tables()?.changes, range).map_err(failed)? {
             let (place, record) = entry.map_err(failed)?;
             let (revision, _) = place.value();
             if found.last().is_none_or(|last| last.revision != revision) {
@@ -155,7 +160,7 @@ impl View {
                     ..KeyValue::default()
                 }),
             };
-            bytes += event.kv.key.len() + event.kv.value.len();
+            bytes += event.bytes();
             if let Some(last) = found.last_mut() {
                 last.events.push(event);
             }

@@ -1,78 +1,180 @@
-//! The tables in the file.
-//!
-//! Like etcd, the store writes every change once, in the order of revisions, so new values go to
-//! the end of one B-tree. Two smaller B-trees index the changes by key: one holds the newest change
-//! to each key, and the other holds the older changes. So reading the newest state costs the same
-//! however long the history is.
+//! The open file, and what its errors mean.
 
-use std::io;
-use std::path::PathBuf;
-use std::sync::Arc;
+use std::fs::{self, OpenOptions};
+use std::io::{self, ErrorKind};
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::path::{Path, PathBuf};
+use std::sync::atomic::AtomicU64;
+use std::sync::{Arc, OnceLock, RwLock, RwLockWriteGuard};
 
-use bytes::Bytes;
+use redb::backends::{FileBackend, InMemoryBackend};
 use redb::{
-    Database, ReadOnlyTable, ReadableDatabase, ReadableTable, Table, TableDefinition, TableError,
-    WriteTransaction,
+    Builder, CompactionMode, Database, ReadTransaction, ReadableDatabase, WriteTransaction,
 };
 use tokio::sync::watch;
 
-use crate::api::{KeyValue, Keys, LeaseId, Revision};
-use crate::layer::Place;
-use crate::{record, summary};
+use crate::api::Revision;
+use crate::disk::{Backend, Disk, Reserve, is_full};
+use crate::pins::Pins;
+use crate::state::{read, write};
+use crate::tables::{META, number};
 
-// ANCHOR: tables
-/// Every change, in the order of revisions. The only table with values.
-pub(crate) const CHANGES: TableDefinition<Place, &[u8]> = TableDefinition::new("changes");
-/// The last change of each key that exists.
-pub(crate) const CURRENT: TableDefinition<&[u8], Place> = TableDefinition::new("current");
-/// All other changes: maps a key and a revision to the change's position within that revision.
-pub(crate) const PAST: TableDefinition<(&[u8], Revision), u32> = TableDefinition::new("past");
-/// Copies of the create revisions, versions and leases in `CHANGES`, packed to fit in the cache.
-pub(crate) const SUMMARIES: TableDefinition<Place, &[u8]> = TableDefinition::new("summaries");
-/// The time to live of each lease.
-pub(crate) const LEASES: TableDefinition<LeaseId, i64> = TableDefinition::new("leases");
-/// The keys that are attached to each lease. An entry may be out of date: a change that is not in
-/// the index yet may have detached the key from the lease.
-pub(crate) const ATTACHED: TableDefinition<(LeaseId, &[u8]), ()> = TableDefinition::new("attached");
-/// Single values, such as the note that the caller passed to the last `Store::save`, and the
-/// store's revision at that time.
-pub(crate) const META: TableDefinition<&str, &[u8]> = TableDefinition::new("meta");
-/// Small application-defined records.
-pub(crate) const EXTRAS: TableDefinition<&str, &[u8]> = TableDefinition::new("extras");
-// ANCHOR_END: tables
+/// The size of the cache for the file, in bytes. Unit tests have none, so that they read the file.
+const CACHE: usize = if cfg!(test) { 0 } else { 512 << 20 };
+
+/// What to do about a damaged file.
+const REMEDY: &str = "The file is damaged and cannot be repaired. Check the disk. Then replace \
+    this member with a new one that has an empty data directory or, if no other member is left, \
+    restore a backup";
 
 /// Converts a database error to an I/O error.
 pub(crate) fn failed(error: impl Into<redb::Error>) -> io::Error {
     match error.into() {
         redb::Error::Io(error) => error,
-        error @ redb::Error::Corrupted(_) => io::Error::new(io::ErrorKind::InvalidData, error),
+        error @ redb::Error::Corrupted(_) => io::Error::new(ErrorKind::InvalidData, error),
         error => io::Error::other(error),
     }
 }
 
-/// Identifies the format of the file.
-pub(crate) const FORMAT: &[u8] = b"key-value store 1";
+/// Adds the path of a file to an error, and the remedy if the file is damaged.
+pub(crate) fn named(path: &Path, error: &io::Error) -> io::Error {
+    let message = format!("{}: {error}", path.display());
+    match error.kind() {
+        ErrorKind::InvalidData | ErrorKind::UnexpectedEof => {
+            io::Error::new(ErrorKind::InvalidData, format!("{message}. {REMEDY}"))
+        }
+        _ if is_full(error) => io::Error::new(ErrorKind::StorageFull, message),
+        kind => io::Error::new(kind, message),
+    }
+}
 
-/// The open file.
-pub(crate) struct File {
-    pub(crate) database: Database,
-    /// `None` if the file is only in memory.
-    pub(crate) path: Option<PathBuf>,
-    /// This field is dropped after `database`, so its channel closes only once the file is closed.
+pub(crate) fn directory_of(path: &Path) -> &Path {
+    let parent = path.parent().filter(|it| !it.as_os_str().is_empty());
+    parent.unwrap_or(Path::new("."))
+}
+
+/// Renames a file durably.
+pub(crate) fn rename(from: &Path, to: &Path) -> io::Result<()> {
+    fs::rename(from, to)?;
+    // Windows cannot open a directory like a file, so the sync is skipped there. A crash may then
+    // undo the rename.
+    #[cfg(unix)]
+    fs::File::open(directory_of(to))?.sync_all()?;
+    Ok(())
+}
+
+/// What readers can learn about a store's file. It carries over to a file that replaces this one.
+#[derive(Clone, Default)]
+pub(crate) struct Status {
+    /// The description of the first damage that was found.
+    pub(crate) damage: Arc<OnceLock<String>>,
+    /// This channel closes when all files are closed.
     pub(crate) is_open: watch::Sender<()>,
 }
 
+/// The open file.
+pub(crate) struct File {
+    /// `None` if the database could not be opened again after a failed defragmentation.
+    database: RwLock<Option<Database>>,
+    pub(crate) disk: Arc<Disk>,
+    /// The path and a handle, unless the file is only in memory.
+    location: Option<(PathBuf, fs::File)>,
+    /// The number of bytes that cleaning has written.
+    pub(crate) bytes_cleaned: AtomicU64,
+    /// For each read transaction, the value of `bytes_cleaned` at its start.
+    pub(crate) readers: Pins<u64>,
+    /// For each unfinished image, the revision from which it needs the history.
+    pub(crate) images: Pins<Revision>,
+    /// This field is dropped last, so its channel closes only once the file is closed.
+    pub(crate) status: Status,
+}
+
+fn open_database(disk: &Arc<Disk>) -> io::Result<Database> {
+    Builder::new()
+        // This verifies every page in use, which `Disk` relies on to detect later damage.
+        .set_check_integrity_on_open(true)
+        .set_cache_size(CACHE)
+        .create_with_backend(Backend(disk.clone()))
+        .map_err(failed)
+}
+
+fn closed() -> io::Error {
+    io::Error::other("the database is closed")
+}
+
 impl File {
-    pub(crate) fn new(database: Database, path: Option<PathBuf>) -> Self {
-        File {
-            database,
-            path,
-            is_open: watch::Sender::default(),
+    /// Opens the database at `at`, or creates one if that file is empty. `path` is the name that
+    /// the file has, or will have when it is complete.
+    pub(crate) fn open(at: &Path, path: &Path, status: Status) -> io::Result<File> {
+        let (handle, disk) = match OpenOptions::new().read(true).write(true).open(at) {
+            Err(error) if error.kind() == ErrorKind::ReadOnlyFilesystem => {
+                let file = fs::File::open(at)?;
+                (file.try_clone()?, Disk::read_only(FileBackend::new(file)))
+            }
+            file => {
+                let (file, reserve) = (file?, Reserve::beside(path));
+                (
+                    file.try_clone()?,
+                    Disk::new(FileBackend::new(file), reserve),
+                )
+            }
+        };
+        let mut file = File::on(disk, status)?;
+        file.location = Some((path.to_owned(), handle));
+        Ok(file)
+    }
+
+    pub(crate) fn in_memory(status: Status) -> io::Result<File> {
+        File::on(Disk::new(InMemoryBackend::new(), Reserve::none()), status)
+    }
+
+    pub(crate) fn on(disk: Disk, status: Status) -> io::Result<File> {
+        let disk = Arc::new(disk);
+        Ok(File {
+            database: RwLock::new(Some(open_database(&disk)?)),
+            disk,
+            location: None,
+            bytes_cleaned: AtomicU64::new(0),
+            readers: Pins::default(),
+            images: Pins::default(),
+            status,
+        })
+    }
+
+    /// `None` if the file is only in memory.
+    pub(crate) fn path(&self) -> Option<&Path> {
+        self.location.as_ref().map(|(path, _)| path.as_path())
+    }
+
+    /// The space that the file occupies, in bytes. Its length can be twice as large, because the
+    /// database extends the file with a hole.
+    pub(crate) fn size(&self) -> io::Result<u64> {
+        let handle = self.location.as_ref().map(|(_, handle)| handle);
+        handle.map_or(Ok(0), fs4::FileExt::allocated_size)
+    }
+
+    pub(crate) fn adjust_reserve(&self) {
+        if let Ok(size) = self.size() {
+            self.disk.adjust_reserve(size);
         }
     }
 
+    /// Calls `use_it` with the database, after waiting for a defragmentation to end.
+    pub(crate) fn with_database<T>(
+        &self,
+        use_it: impl FnOnce(&Database) -> io::Result<T>,
+    ) -> io::Result<T> {
+        use_it(read(&self.database).as_ref().ok_or_else(closed)?)
+    }
+
+    pub(crate) fn begin_read(&self) -> io::Result<ReadTransaction> {
+        self.with_database(|database| database.begin_read().map_err(failed))
+    }
+
+    /// Begins a transaction. On a full disk, its commit succeeds without being durable: see
+    /// [`Disk::flush`].
     pub(crate) fn begin_write(&self) -> io::Result<WriteTransaction> {
-        let mut txn = self.database.begin_write().map_err(failed)?;
+        let mut txn = self.with_database(|database| database.begin_write().map_err(failed))?;
         // Use a two-phase commit. With a one-phase commit, a damaged file might open without an
         // error and silently lose its last transaction.
         txn.set_two_phase_commit(true);
@@ -81,168 +183,71 @@ impl File {
 
     /// Reads a number from [`META`].
     pub(crate) fn number(&self, name: &str) -> io::Result<Option<Revision>> {
-        let txn = self.database.begin_read().map_err(failed)?;
-        number(&txn.open_table(META).map_err(failed)?, name)
+        number(&self.begin_read()?.open_table(META).map_err(failed)?, name)
     }
 
-    /// Adds the path of the file to an error.
-    pub(crate) fn name(&self, error: &io::Error) -> io::Error {
-        match &self.path {
-            Some(path) => io::Error::new(error.kind(), format!("{}: {error}", path.display())),
-            None => io::Error::new(error.kind(), error.to_string()),
-        }
-    }
-}
-
-/// Deletes everything, and creates the tables of an empty store. Tables that this version of the
-/// program does not know are deleted too, so that a later version never finds stale data in them.
-pub(crate) fn create_tables(txn: &WriteTransaction) -> io::Result<()> {
-    for table in txn.list_tables().map_err(failed)?.collect::<Vec<_>>() {
-        txn.delete_table(table).map_err(failed)?;
-    }
-    txn.open_table(CHANGES).map_err(failed)?;
-    txn.open_table(CURRENT).map_err(failed)?;
-    txn.open_table(PAST).map_err(failed)?;
-    txn.open_table(LEASES).map_err(failed)?;
-    txn.open_table(ATTACHED).map_err(failed)?;
-    let mut meta = txn.open_table(META).map_err(failed)?;
-    meta.insert("format", FORMAT).map_err(failed)?;
-    txn.open_table(EXTRAS).map_err(failed)?;
-    Ok(())
-}
-
-/// A number from [`META`].
-pub(crate) fn number(
-    meta: &impl ReadableTable<&'static str, &'static [u8]>,
-    name: &str,
-) -> io::Result<Option<Revision>> {
-    let Some(bytes) = meta.get(name).map_err(failed)? else {
-        return Ok(None);
-    };
-    let bytes = bytes.value().try_into().map_err(|_| record::damaged())?;
-    Ok(Some(Revision::from_le_bytes(bytes)))
-}
-
-/// Writes a number to [`META`].
-pub(crate) fn put_number(
-    meta: &mut Table<&'static str, &'static [u8]>,
-    name: &str,
-    number: Revision,
-) -> io::Result<()> {
-    let inserted = meta.insert(name, &number.to_le_bytes()[..]);
-    inserted.map(|_| ()).map_err(failed)
-}
-
-/// A read-only view of the file as of one transaction. Later transactions do not affect the view.
-pub(crate) struct Saved {
-    pub(crate) file: Arc<File>,
-    /// All changes up to this revision are in the index.
-    pub(crate) indexed: Revision,
-    /// No change after this revision is in the index. The changes between `indexed` and this
-    /// revision may be only partly indexed, because the index is written in steps.
-    reached: Revision,
-    /// The total size of the keys and values that are still in the file, in bytes. Only changes up
-    /// to the revision `indexed` count.
-    pub(crate) bytes: u64,
-    pub(crate) changes: ReadOnlyTable<Place, &'static [u8]>,
-    current: ReadOnlyTable<&'static [u8], Place>,
-    past: ReadOnlyTable<(&'static [u8], Revision), u32>,
-    /// `None` until the first summaries are written.
-    summaries: Option<ReadOnlyTable<Place, &'static [u8]>>,
-}
-
-impl Saved {
-    pub(crate) fn read(file: &Arc<File>) -> io::Result<Saved> {
-        let txn = file.database.begin_read().map_err(failed)?;
-        let meta = txn.open_table(META).map_err(failed)?;
-        Ok(Saved {
-            file: file.clone(),
-            indexed: number(&meta, "indexed")?.unwrap_or(1),
-            reached: number(&meta, "reached")?.unwrap_or(1),
-            bytes: number(&meta, "bytes")?.unwrap_or(0).unsigned_abs(),
-            changes: txn.open_table(CHANGES).map_err(failed)?,
-            current: txn.open_table(CURRENT).map_err(failed)?,
-            past: txn.open_table(PAST).map_err(failed)?,
-            summaries: match txn.open_table(SUMMARIES) {
-                Err(TableError::TableDoesNotExist(_)) => None,
-                table => Some(table.map_err(failed)?),
-            },
-        })
+    /// Keeps new transactions from beginning.
+    pub(crate) fn lock(&self) -> RwLockWriteGuard<'_, Option<Database>> {
+        write(&self.database)
     }
 
-    /// Reads the state of a key after a change. Returns `None` after a deletion.
-    pub(crate) fn load(&self, place: Place) -> io::Result<Option<KeyValue>> {
-        let bytes = self.changes.get(place).map_err(failed)?;
-        let bytes = bytes.ok_or_else(record::damaged)?;
-        Ok(record::decode(bytes.value(), place.0)?.1)
-    }
-
-    /// Reads the state of a key after a change, without its value. Returns `None` if the change has
-    /// no [`summary`].
-    pub(crate) fn summary(&self, key: &Bytes, place: Place) -> io::Result<Option<KeyValue>> {
-        let table = self.summaries.as_ref();
-        table.map_or(Ok(None), |table| summary::find(table, key, place))
-    }
-
-    /// Finds the last change to a key up to the revision `at`. That change may be a deletion.
-    pub(crate) fn find(&self, key: &[u8], at: Revision) -> io::Result<Option<Place>> {
-        if let Some(place) = self.current.get(key).map_err(failed)?
-            && place.value().0 <= at
-        {
-            return Ok(Some(place.value()));
-        }
-        if at >= self.reached {
-            return Ok(None);
-        }
-        let range = (key, Revision::MIN)..=(key, at);
-        let mut range = self.past.range(range).map_err(failed)?;
-        let Some(last) = range.next_back() else {
-            return Ok(None);
-        };
-        let (key, position) = last.map_err(failed)?;
-        Ok(Some((key.value().1, position.value())))
-    }
-
-    /// Calls `each` for every key that is in the range and exists at the revision `at`.
-    pub(crate) fn scan(
-        &self,
-        keys: &Keys,
-        at: Revision,
-        mut each: impl FnMut(&[u8], Place) -> io::Result<()>,
-    ) -> io::Result<()> {
-        if at >= self.reached {
-            for entry in self.current.range(keys.bounds()).map_err(failed)? {
-                let (key, place) = entry.map_err(failed)?;
-                each(key.value(), place.value())?;
+    /// Shrinks the [locked](File::lock) database. All its transactions must have ended.
+    pub(crate) fn compact(&self, database: &mut Option<Database>) -> io::Result<()> {
+        let result = self.disk.without_backlog(|| {
+            let mut open = database.take().ok_or_else(closed)?;
+            // Packing the pages needs some space, so first truncate the file without packing them.
+            let compact = || {
+                open.compact(CompactionMode::Balanced).map_err(failed)?;
+                open.compact(CompactionMode::Maximum).map_err(failed)
+            };
+            // Readers are waiting, so even a panic has to end in an error.
+            let result = catch_unwind(AssertUnwindSafe(compact));
+            result.unwrap_or_else(|_| Err(io::Error::other("the database has panicked")))?;
+            *database = Some(open);
+            Ok(())
+        });
+        if result.is_err() && self.disk.read_error().is_none() {
+            // After an I/O error, a database works again only when it is reopened.
+            match open_database(&self.disk) {
+                Ok(reopened) => *database = Some(reopened),
+                Err(error) => return Err(self.set_damaged(&error.to_string())),
             }
-            return Ok(());
         }
-        // Skip from key to key, so that the cost does not depend on how many versions each key has.
-        let mut from = keys.key.to_vec();
-        while let Some(key) = self.next_key(&from, keys)? {
-            if let Some(place) = self.find(&key, at)?
-                && self.load(place)?.is_some()
-            {
-                each(&key, place)?;
-            }
-            from = key;
-            from.push(0);
-        }
-        Ok(())
+        result
     }
 
-    /// Finds the first key at or after `from` that exists or has existed.
-    fn next_key(&self, from: &[u8], keys: &Keys) -> io::Result<Option<Vec<u8>>> {
-        let mut current = self.current.range(from..).map_err(failed)?;
-        let current = current.next().transpose().map_err(failed)?;
-        let current = current.map(|(key, _)| key.value().to_vec());
-        let mut past = self.past.range((from, Revision::MIN)..).map_err(failed)?;
-        let past = past.next().transpose().map_err(failed)?;
-        let past = past.map(|(key, _)| key.value().0.to_vec());
-        let next = match (current, past) {
-            (Some(current), Some(past)) => Some(current.min(past)),
-            (current, past) => current.or(past),
-        };
-        Ok(next.filter(|key| keys.contains(key)))
+    /// Fails if the file has been found to be damaged.
+    pub(crate) fn check(&self) -> io::Result<()> {
+        let damage = self.status.damage.get().map(String::as_str);
+        match damage.or(self.disk.read_error()) {
+            Some(cause) => Err(self.set_damaged(cause)),
+            None => Ok(()),
+        }
+    }
+
+    /// Turns an error from this file into one for the user, and remembers any damage.
+    pub(crate) fn explain(&self, error: &io::Error) -> io::Error {
+        // After a failed read, the database reports only that there was an earlier error.
+        match self.check() {
+            Err(damage) => damage,
+            Ok(()) if error.kind() == ErrorKind::InvalidData => {
+                self.set_damaged(&error.to_string())
+            }
+            Ok(()) => self.name(error),
+        }
+    }
+
+    fn name(&self, error: &io::Error) -> io::Error {
+        named(self.path().unwrap_or(Path::new("the store")), error)
+    }
+
+    /// Records damage, unless some is known already. Returns the error for the first damage.
+    fn set_damaged(&self, cause: &str) -> io::Error {
+        let damage = self.status.damage.get_or_init(|| {
+            let damage = self.name(&io::Error::new(ErrorKind::InvalidData, cause));
+            tracing::error!("{damage}");
+            damage.to_string()
+        });
+        io::Error::new(ErrorKind::InvalidData, damage.clone())
     }
 }

@@ -13,15 +13,20 @@ use bytes::Bytes;
 use redb::{ReadableTable, WriteTransaction};
 
 use crate::api::Revision;
-use crate::file::{ATTACHED, CURRENT, LEASES, META, PAST, Saved, failed, number, put_number};
+use crate::file::failed;
 use crate::layer::Version;
 use crate::reader::Shared;
 use crate::state::{SharedLayer, read};
 use crate::summary;
+use crate::tables::{ATTACHED, CURRENT, LEASES, META, PAST, number, put_number};
 
 /// The maximum number of keys that one database transaction indexes. The limit keeps the
 /// transaction short, because a save has to wait for it to end.
 const STEP: usize = 5_000;
+
+/// The number of keys in a step when the disk is almost full. A step needs room for a copy of each
+/// page that it changes.
+const SMALL_STEP: usize = 100;
 
 /// A layer whose index is being written, and the last key written so far.
 pub(crate) struct Indexing {
@@ -58,7 +63,11 @@ pub(crate) fn step(progress: &mut Option<Indexing>, shared: &Shared) -> io::Resu
     let keys = contents
         .keys
         .range::<[u8], _>((from, Bound::Unbounded))
-        .take(STEP);
+        .take(if file.disk.is_tight() {
+            SMALL_STEP
+        } else {
+            STEP
+        });
     write_attached(&txn, keys.clone())?;
     let last = write_index(&txn, keys)?;
     // `reached` is an upper bound for the revisions in the index, so it must not decrease. `end`
@@ -75,16 +84,11 @@ pub(crate) fn step(progress: &mut Option<Indexing>, shared: &Shared) -> io::Resu
     }
     drop(meta);
     txn.commit().map_err(failed)?;
-    match last {
-        Some(last_key) => {
-            let layer = layer.clone();
-            *progress = Some(Indexing { layer, last_key });
-        }
-        None => {
-            let saved = Arc::new(Saved::read(file)?);
-            shared.change_state(|state| state.with_saved(saved, 1));
-        }
-    }
+    shared.refresh(usize::from(last.is_none()))?;
+    *progress = last.map(|last_key| Indexing {
+        layer: layer.clone(),
+        last_key,
+    });
     Ok(true)
 }
 
@@ -144,7 +148,7 @@ pub(crate) fn write_attached<'a>(
 
 #[cfg(test)]
 mod tests {
-    use redb::{ReadableDatabase, ReadableTableMetadata};
+    use redb::ReadableTableMetadata;
 
     use super::*;
     use crate::Store;
@@ -152,7 +156,7 @@ mod tests {
 
     /// The number of attachments in the file.
     fn attached(store: &Store) -> u64 {
-        let txn = store.state().saved.file.database.begin_read();
+        let txn = store.file.begin_read();
         let table = txn.expect("the store is in memory").open_table(ATTACHED);
         let length = table.expect("every store has this table").len();
         length.expect("the store is in memory")

@@ -2,9 +2,14 @@
 
 use std::io;
 use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::sync::atomic::Ordering;
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use std::thread::JoinHandle;
+use std::time::{Duration, Instant};
 
+use crate::clean::Cleaning;
+use crate::file::File;
+use crate::index::Indexing;
 use crate::reader::Shared;
 use crate::save::write_ahead;
 use crate::state::SharedLayer;
@@ -12,6 +17,24 @@ use crate::{clean, index};
 
 /// If more layers than this are in memory, a save waits for indexing to catch up.
 pub(crate) const MAX_LAYERS: usize = 4;
+
+/// The shortest and the longest wait before postponed work is tried again.
+const FIRST_RETRY: Duration = Duration::from_millis(1);
+const LAST_RETRY: Duration = Duration::from_millis(250);
+
+/// The time between two warnings about work that cannot go on.
+const WARNING_INTERVAL: Duration = Duration::from_secs(60);
+
+/// The result of an attempt to work.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Step {
+    Worked,
+    Idle,
+    /// There is work, but it has to wait for readers.
+    Postponed,
+    /// There is work, but no disk space for it.
+    Stalled,
+}
 
 /// Owns the background thread. Dropping this value ends the thread.
 pub(crate) struct Keeper {
@@ -31,6 +54,8 @@ struct ControlState {
     /// Whether the thread is paused so that a save can write to the file.
     is_paused: bool,
     must_end: bool,
+    /// Whether the thread is waiting for disk space.
+    is_stalled: bool,
     /// The error that has ended the thread.
     failed: Option<(io::ErrorKind, String)>,
 }
@@ -45,9 +70,15 @@ impl Control {
         state.unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Waits for work. Returns `false` if the thread must end.
-    fn next(&self) -> bool {
+    /// Waits for work, or until it is time to `retry`. Returns `false` if the thread must end.
+    fn next(&self, retry: Option<Duration>) -> bool {
         let mut state = self.lock();
+        if let Some(retry) = retry {
+            let is_idle = |state: &mut ControlState| !state.has_work && !state.must_end;
+            let waited = self.changed.wait_timeout_while(state, retry, is_idle);
+            state = waited.unwrap_or_else(PoisonError::into_inner).0;
+            state.has_work = true;
+        }
         while (!state.has_work || state.is_paused) && !state.must_end {
             state = self.wait(state);
         }
@@ -59,13 +90,16 @@ impl Control {
 impl Keeper {
     pub(crate) fn start(shared: &Arc<Shared>) -> io::Result<Keeper> {
         let control = Arc::new(Control::default());
+        // A cleanup may have been interrupted.
+        control.lock().has_work = true;
         let (shared, its_control) = (shared.clone(), control.clone());
         let work = move || {
-            // The database may panic if the file is damaged while it is open.
+            // Saves wait for this thread, so even a panic has to end in an error.
             let ended = catch_unwind(AssertUnwindSafe(|| work(&shared, &its_control)));
-            let ended = ended.unwrap_or_else(|_| Err(io::Error::other("the file is damaged")));
+            let ended =
+                ended.unwrap_or_else(|_| Err(io::Error::other("the database has panicked")));
             if let Err(error) = ended {
-                let error = shared.view().state.saved.file.name(&error);
+                let error = shared.file().explain(&error);
                 its_control.lock().failed = Some((error.kind(), error.to_string()));
                 its_control.changed.notify_all();
             }
@@ -91,20 +125,21 @@ impl Keeper {
         self.control.changed.notify_all();
     }
 
-    /// Pauses the thread, so that a save can write the file next. [`catch_up`](Keeper::catch_up)
-    /// resumes the thread.
+    /// Pauses the thread, so that a save can write the file next.
     pub(crate) fn pause(&self) {
         self.control.lock().is_paused = true;
     }
 
-    /// Lets the thread continue after a save. Waits while more than [`MAX_LAYERS`] layers are in
-    /// memory.
+    /// Lets the thread continue after a save.
+    pub(crate) fn resume(&self) {
+        self.control.lock().is_paused = false;
+        self.wake();
+    }
+
+    /// Waits while more than [`MAX_LAYERS`] layers are in memory, unless the disk is full.
     pub(crate) fn catch_up(&self, shared: &Shared) -> io::Result<()> {
         let mut state = self.control.lock();
-        state.has_work = true;
-        state.is_paused = false;
-        self.control.changed.notify_all();
-        while state.failed.is_none() && shared.view().state.layers.len() > MAX_LAYERS {
+        while state.failed.is_none() && !state.is_stalled && shared.layers() > MAX_LAYERS {
             state = self.control.wait(state);
         }
         drop(state);
@@ -124,29 +159,112 @@ impl Drop for Keeper {
 }
 
 fn work(shared: &Shared, control: &Control) -> io::Result<()> {
-    let (mut indexing, mut cleaning) = (None, None);
-    // Freeing a layer is slow, and would delay the thread that drops the last reference. So this
-    // thread keeps each old layer until no other thread uses it, and then frees it.
-    let mut retired: Vec<SharedLayer> = Vec::new();
-    while control.next() {
+    let mut worker = Worker::default();
+    let mut retry = None;
+    while control.next(retry) {
         loop {
-            retired.retain(|layer| Arc::strong_count(layer) > 1);
-            let mut written = shared.written();
-            let oldest = shared.oldest_layer();
-            let has_worked = write_ahead(&mut written, shared)?
-                || index::step(&mut indexing, shared)?
-                || clean::step(&mut cleaning, shared)?;
-            drop(written);
-            if !Arc::ptr_eq(&oldest, &shared.oldest_layer()) {
-                retired.push(oldest);
-            }
-            let state = control.lock();
+            let step = worker.step(shared)?;
+            retry = match step {
+                Step::Worked | Step::Idle => None,
+                Step::Postponed => Some(retry.map_or(FIRST_RETRY, |last| LAST_RETRY.min(last * 2))),
+                Step::Stalled => Some(LAST_RETRY),
+            };
+            let mut state = control.lock();
+            state.is_stalled = step == Step::Stalled;
             control.changed.notify_all();
-            // After a pause, `catch_up` wakes this thread again.
-            if !has_worked || state.is_paused || state.must_end {
+            // After a pause, `resume` wakes this thread again.
+            if step != Step::Worked || state.is_paused || state.must_end {
                 break;
             }
         }
     }
     Ok(())
+}
+
+/// The work in progress.
+#[derive(Default)]
+struct Worker {
+    indexing: Option<Indexing>,
+    cleaning: Option<Cleaning>,
+    /// Freeing a layer is slow, and would delay the thread that drops the last reference. So this
+    /// thread keeps each old layer until no other thread uses it, and then frees it.
+    retired: Vec<SharedLayer>,
+    warned_of_disk: Option<Instant>,
+    /// When cleaning began to wait for readers, or when that was last logged.
+    postponed_since: Option<Instant>,
+}
+
+impl Worker {
+    fn step(&mut self, shared: &Shared) -> io::Result<Step> {
+        self.retired.retain(|layer| Arc::strong_count(layer) > 1);
+        let mut written = shared.written();
+        let file = shared.file();
+        file.check()?;
+        let has_garbage = file.number("compacted")?.unwrap_or(0) > shared.state().saved.cleaned;
+        file.disk.set_shrinking(has_garbage);
+        if let Err(error) = file.disk.flush() {
+            return self.stall(&file, error);
+        }
+        // When space is short, spend it only on work that frees some.
+        let is_tight = file.disk.is_tight();
+        let step = if is_tight && clean::step(&mut self.cleaning, shared)? == Step::Worked
+            || !is_tight && write_ahead(&mut written, shared)?
+            || self.index(shared)?
+        {
+            Step::Worked
+        } else {
+            clean::step(&mut self.cleaning, shared)?
+        };
+        if step == Step::Worked && has_garbage {
+            shared.steps.fetch_add(1, Ordering::SeqCst);
+        }
+        self.report_waiting(step);
+        Ok(step)
+    }
+
+    fn index(&mut self, shared: &Shared) -> io::Result<bool> {
+        let oldest = shared.oldest_layer();
+        let has_worked = index::step(&mut self.indexing, shared)?;
+        if !Arc::ptr_eq(&oldest, &shared.oldest_layer()) {
+            self.retired.push(oldest);
+        }
+        Ok(has_worked)
+    }
+
+    fn stall(&mut self, file: &File, error: io::Error) -> io::Result<Step> {
+        match error.kind() {
+            io::ErrorKind::ReadOnlyFilesystem => {}
+            io::ErrorKind::StorageFull => {
+                let is_due = |last: Instant| last.elapsed() >= WARNING_INTERVAL;
+                if self.warned_of_disk.is_none_or(is_due) {
+                    self.warned_of_disk = Some(Instant::now());
+                    let error = file.explain(&error);
+                    tracing::warn!(
+                        "{error}. The store keeps its newest changes in memory and tries again. \
+                         Free some disk space, or delete keys, compact and defragment"
+                    );
+                }
+            }
+            _ => return Err(error),
+        }
+        Ok(Step::Stalled)
+    }
+
+    fn report_waiting(&mut self, step: Step) {
+        if step == Step::Idle {
+            self.postponed_since = None;
+        } else if step == Step::Postponed
+            && self
+                .postponed_since
+                .get_or_insert_with(Instant::now)
+                .elapsed()
+                >= WARNING_INTERVAL
+        {
+            self.postponed_since = Some(Instant::now());
+            tracing::warn!(
+                "compacted changes still take up space, because a backup, a snapshot or a long \
+                 read needs them. If a backup is stuck, cancel it"
+            );
+        }
+    }
 }

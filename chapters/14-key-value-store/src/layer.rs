@@ -93,6 +93,18 @@ impl Layer {
         }
     }
 
+    /// Takes back the newest version of a key, before its revision has ended.
+    pub(crate) fn undo(&mut self, key: &[u8]) {
+        let Some(versions) = self.keys.get_mut(key) else {
+            return;
+        };
+        let kv = versions.pop().and_then(|version| version.kv);
+        self.bytes -= key.len() + kv.map_or(0, |kv| kv.value.len());
+        if versions.is_empty() {
+            self.keys.remove(key);
+        }
+    }
+
     /// Adds the changes of a revision, after [`write`](Layer::write) has added their versions.
     pub(crate) fn end_revision(&mut self, changes: Changes) {
         let previous = changes.events.iter().filter_map(|it| it.prev_kv.as_ref());

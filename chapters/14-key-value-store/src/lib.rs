@@ -30,6 +30,7 @@
 //! 4. When the layer is full, a background thread adds its keys to the index in the file. Then the
 //!    layer is dropped.
 //! 5. After a compaction, this thread deletes the changes that nobody can read any more.
+//!    [`Reader::defragment`] returns their space to the file system.
 //!
 //! | module | purpose |
 //! |---|---|
@@ -39,17 +40,24 @@
 //! | [`cli`] | the command line |
 
 pub mod api;
+mod budget;
 mod check;
 mod clean;
 pub mod cli;
+mod defragment;
+mod disk;
 mod events;
+mod execution;
 mod file;
+mod image;
 mod index;
 mod keeper;
 mod layer;
 mod lease;
+mod limits;
 mod machine;
 mod open;
+mod pins;
 mod range;
 pub mod reader;
 mod record;
@@ -59,6 +67,7 @@ mod snapshot;
 mod state;
 pub mod store;
 mod summary;
+mod tables;
 mod txn;
 
 pub use layer::Changes;

@@ -3,12 +3,13 @@
 use std::io::{self, Read};
 use std::ops::RangeInclusive;
 use std::path::Path;
+use std::sync::atomic::Ordering;
 
 use raft_node::{Image, Machine};
 
 use crate::api::{Command, Outcome};
+use crate::image;
 use crate::keeper::MAX_LAYERS;
-use crate::snapshot;
 use crate::store::{CLUSTER_VERSION, Store};
 
 impl Machine for Store {
@@ -28,9 +29,9 @@ impl Machine for Store {
     /// Only a put counts as quick: a transaction, a deletion or a lease revocation may affect all
     /// keys. The node applies quick commands directly, without a switch to its state machine
     /// thread. If a put turns out to be slow because it has to read from the disk, the node uses
-    /// that thread for a while.
+    /// that thread for a while. During a defragmentation, every command may have to wait.
     fn is_quick(&self, command: &Command) -> bool {
-        matches!(command, Command::Put(_))
+        matches!(command, Command::Put(_)) && !self.shared.is_defragmenting.load(Ordering::SeqCst)
     }
 
     fn set_cluster_version(&mut self, version: u32) {
@@ -39,7 +40,7 @@ impl Machine for Store {
 
     // ANCHOR: image
     fn image(&self) -> io::Result<Image> {
-        let image = snapshot::Image::new(self);
+        let image = image::Image::new(self);
         Ok(Box::new(move |to| image.write(to)))
     }
     // ANCHOR_END: image
@@ -68,7 +69,7 @@ impl Machine for Store {
     /// The store needs a save before it can free the disk space of compacted changes, or the memory
     /// of full layers.
     fn wants_save(&self) -> bool {
-        self.compacted() != self.saved_compaction || self.state().layers.len() > MAX_LAYERS
+        self.compacted != self.saved_compaction || self.shared.layers() > MAX_LAYERS
     }
 
     fn restore_over(self, from: &mut dyn Read) -> io::Result<Self> {

@@ -1,57 +1,74 @@
 //! Opens stores.
 
+use std::fs;
 use std::io;
 use std::path::Path;
 use std::sync::{Arc, RwLock};
 
-use redb::backends::InMemoryBackend;
-use redb::{Builder, Database, ReadableDatabase, ReadableTable};
+use redb::{Database, ReadableTable};
 
 use crate::api::LeaseId;
-use crate::file::{
-    ATTACHED, CHANGES, EXTRAS, FORMAT, File, LEASES, META, Saved, create_tables, failed, number,
-};
-use crate::keeper::Keeper;
+use crate::file::{File, Status, failed, named, rename};
 use crate::layer::{Place, Previous};
 use crate::lease::Leases;
 use crate::reader::{Shared, View};
 use crate::record;
+use crate::snapshot::RESTORING;
 use crate::state::{State, read};
 use crate::store::Store;
+use crate::tables::{
+    ATTACHED, CHANGES, EXTRAS, FORMAT, LEASES, META, Saved, create_tables, number,
+};
 
 /// The default number of revisions in a layer.
 const LAYER_SIZE: usize = 100_000;
 
-/// The size of the cache for the file, in bytes.
-const CACHE: usize = 512 << 20;
-
 /// Creates an empty database. After a crash, the file is either complete or does not exist.
 fn create_file(path: &Path) -> io::Result<()> {
     let unfinished = path.with_extension("unfinished");
-    // An earlier attempt may have left an incomplete file.
-    std::fs::write(&unfinished, b"")?;
-    drop(Database::create(&unfinished).map_err(failed)?);
-    std::fs::rename(&unfinished, path)?;
-    // Windows cannot open a directory like a file, so the sync is skipped there. A crash may then
-    // undo the rename.
-    #[cfg(unix)]
-    if let Some(directory) = path.parent() {
-        let is_here = directory.as_os_str().is_empty();
-        std::fs::File::open(if is_here { Path::new(".") } else { directory })?.sync_all()?;
+    let create = || {
+        // An earlier attempt may have left an incomplete file.
+        fs::write(&unfinished, b"")?;
+        let database = Database::create(&unfinished).map_err(failed)?;
+        database.close().map_err(failed)?;
+        rename(&unfinished, path)
+    };
+    create().inspect_err(|_| _ = fs::remove_file(&unfinished))
+}
+
+fn open_existing(path: &Path) -> io::Result<File> {
+    // The database would take an empty file for a new one.
+    if fs::metadata(path)?.len() == 0 {
+        let message = "the file is empty";
+        return Err(io::Error::new(io::ErrorKind::InvalidData, message));
     }
-    Ok(())
+    File::open(path, path, Status::default())
+}
+
+/// Whether a file is a new database, or that of a store.
+fn is_ours(file: &File) -> io::Result<bool> {
+    let txn = file.begin_read()?;
+    if txn.list_tables().map_err(failed)?.next().is_none() {
+        return Ok(true);
+    }
+    let Ok(meta) = txn.open_table(META) else {
+        return Ok(false);
+    };
+    let format = meta.get("format").map_err(failed)?;
+    Ok(format.is_some_and(|format| format.value() == FORMAT))
 }
 
 impl Store {
     /// Opens or creates the store in the file `store.redb` of a directory.
     pub fn open(directory: &Path) -> io::Result<Store> {
-        std::fs::create_dir_all(directory)?;
+        fs::create_dir_all(directory)?;
         Store::open_file(&directory.join("store.redb"))
     }
 
     /// Opens or creates a store in a file.
     ///
-    /// The file stays locked until this store and all its [`View`]s are dropped.
+    /// The file stays locked until this store and all its [`View`]s are dropped. An existing file
+    /// opens even if its disk is full or read-only.
     pub fn open_file(path: &Path) -> io::Result<Store> {
         Store::open_with(path, LAYER_SIZE)
     }
@@ -61,18 +78,18 @@ impl Store {
     /// `layer_size` revisions, or earlier if the values are large. A larger `layer_size` makes the
     /// index cheaper to write, but the store then needs more memory and takes longer to open.
     pub fn open_with(path: &Path, layer_size: usize) -> io::Result<Store> {
-        let named = |error| io::Error::other(format!("{}: {error}", path.display()));
         if !path.exists() {
-            create_file(path).map_err(named)?;
+            create_file(path).map_err(|error| named(path, &error))?;
         }
-        // Verify all checksums now: the database may panic later if the file is damaged.
-        let database = Builder::new()
-            .set_check_integrity_on_open(true)
-            .set_cache_size(CACHE)
-            .open(path);
-        let database = database.map_err(|error| named(failed(error)))?;
-        let file = Arc::new(File::new(database, Some(path.to_owned())));
-        Store::from_file(&file, layer_size).map_err(|error| file.name(&error))
+        let file = Arc::new(open_existing(path).map_err(|error| named(path, &error))?);
+        if !is_ours(&file).map_err(|error| file.explain(&error))? {
+            let path = path.display();
+            let message = format!("{path}: this is the database of another program");
+            return Err(io::Error::new(io::ErrorKind::InvalidData, message));
+        }
+        // The store is locked now, so this can only be left over from a crash.
+        let _ = fs::remove_file(path.with_extension(RESTORING));
+        Store::from_file(&file, layer_size).map_err(|error| file.explain(&error))
     }
 
     /// Creates a store that is only in memory.
@@ -81,45 +98,35 @@ impl Store {
     ///
     /// If there is not enough memory, or if a thread cannot be started.
     pub fn in_memory() -> Store {
-        let open = || {
-            let backend = InMemoryBackend::new();
-            let database = Database::builder().create_with_backend(backend);
-            let database = database.map_err(failed)?;
-            Store::from_file(&Arc::new(File::new(database, None)), LAYER_SIZE)
-        };
+        let open = || Store::from_file(&Arc::new(File::in_memory(Status::default())?), LAYER_SIZE);
         open().expect("there is memory for an empty store")
     }
 
-    fn from_file(file: &Arc<File>, layer_size: usize) -> io::Result<Store> {
-        let txn = file.database.begin_read().map_err(failed)?;
-        let is_new = txn.list_tables().map_err(failed)?.next().is_none();
+    pub(crate) fn from_file(file: &Arc<File>, layer_size: usize) -> io::Result<Store> {
+        let is_new = file
+            .begin_read()?
+            .list_tables()
+            .map_err(failed)?
+            .next()
+            .is_none();
         if is_new {
             create(file)?;
-        }
-        let txn = file.database.begin_read().map_err(failed)?;
-        let foreign = || {
-            let message = "this is the database of another program";
-            io::Error::new(io::ErrorKind::InvalidData, message)
-        };
-        let meta = txn.open_table(META).map_err(|_| foreign())?;
-        let format = meta.get("format").map_err(failed)?;
-        if format.is_none_or(|format| format.value() != FORMAT) {
-            return Err(foreign());
-        }
-        if meta.get("restored").map_err(failed)?.is_some() {
+        } else if file.number("restored")?.is_some() {
             // The file contains a restored snapshot that was never saved. Nobody relies on this
-            // state, so start again with an empty store.
+            // state, so start again with an empty store, and try to make room for the next attempt.
             create(file)?;
+            file.disk.set_shrinking(true);
+            if file.disk.flush().is_ok() {
+                let _ = file.compact(&mut file.lock());
+            }
         }
         forget_unsaved(file)?;
-        let txn = file.database.begin_read().map_err(failed)?;
-        let meta = txn.open_table(META).map_err(failed)?;
-        let note = meta.get("note").map_err(failed)?;
-        let note = note.map(|note| note.value().to_vec());
-        let view = view(file, layer_size)?;
-        let shared = Arc::new(Shared::new(view.clone()));
-        let keeper = Keeper::start(&shared)?;
-        Ok(Store::new(shared, keeper, view, note))
+        let note = {
+            let meta = file.begin_read()?.open_table(META).map_err(failed)?;
+            let note = meta.get("note").map_err(failed)?;
+            note.map(|note| note.value().to_vec())
+        };
+        Store::start(Arc::new(Shared::new(view(file, layer_size)?)), note)
     }
 }
 
@@ -146,7 +153,7 @@ fn forget_unsaved(file: &File) -> io::Result<()> {
 
 /// Reads the state in a file.
 pub(crate) fn view(file: &Arc<File>, layer_size: usize) -> io::Result<View> {
-    let txn = file.database.begin_read().map_err(failed)?;
+    let txn = file.begin_read()?;
     let meta = txn.open_table(META).map_err(failed)?;
     let extras = txn.open_table(EXTRAS).map_err(failed)?;
     let extras = extras.iter().map_err(failed)?.map(|entry| {
@@ -155,9 +162,14 @@ pub(crate) fn view(file: &Arc<File>, layer_size: usize) -> io::Result<View> {
     });
     let mut state = State::new(Saved::read(file)?, layer_size);
     replay(&mut state)?;
+    let compacted = number(&meta, "compacted")?;
+    if compacted > Some(state.saved.indexed) {
+        // Compacted changes are deleted only once they are indexed, and the newest layer never is.
+        state.begin_layer();
+    }
     Ok(View {
         revision: number(&meta, "revision")?.unwrap_or(1),
-        compacted: number(&meta, "compacted")?,
+        compacted,
         extras: Arc::new(extras.collect::<io::Result<_>>()?),
         leases: Arc::new(RwLock::new(leases(&state)?)),
         state,
@@ -170,7 +182,7 @@ fn replay(state: &mut State) -> io::Result<()> {
     let first: Place = (saved.indexed + 1, 0);
     let (mut revision, mut events) = (first.0, Vec::new());
     let mut kept = Previous::default();
-    for change in saved.changes.range(first..).map_err(failed)? {
+    for change in saved.tables()?.changes.range(first..).map_err(failed)? {
         let (place, record) = change.map_err(failed)?;
         let place = place.value();
         if place.0 != revision {
@@ -199,11 +211,7 @@ fn forget_detached(file: &File, detached: &[(LeaseId, Vec<u8>)]) -> io::Result<(
     if detached.is_empty() {
         return Ok(());
     }
-    let mut txn = file.begin_write()?;
-    // A durable commit here would also make a newly restored snapshot durable. That must wait for
-    // the next save, which writes the matching note.
-    let durability = txn.set_durability(redb::Durability::None);
-    durability.map_err(|error| io::Error::other(error.to_string()))?;
+    let txn = file.begin_write()?;
     let mut attached = txn.open_table(ATTACHED).map_err(failed)?;
     for (id, key) in detached {
         attached.remove((*id, &key[..])).map_err(failed)?;
@@ -215,7 +223,7 @@ fn forget_detached(file: &File, detached: &[(LeaseId, Vec<u8>)]) -> io::Result<(
 /// Reads the leases, and finds their keys.
 fn leases(state: &State) -> io::Result<Leases> {
     let mut leases = Leases::default();
-    let txn = state.saved.file.database.begin_read().map_err(failed)?;
+    let txn = state.saved.file.begin_read()?;
     for entry in txn
         .open_table(LEASES)
         .map_err(failed)?

@@ -6,6 +6,7 @@ use std::io;
 use bytes::Bytes;
 
 use crate::api::{Error, Found, KeyValue, Keys, Range, Revision, SortBy};
+use crate::budget::{self, Budget};
 use crate::state::{Item, State};
 
 impl Keys {
@@ -78,34 +79,6 @@ impl Range {
     }
 }
 
-/// Limits the size of one or several results.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct Budget {
-    /// The number of bytes that are left. `None` if the limit was exceeded.
-    left: Option<usize>,
-}
-
-impl Budget {
-    pub(crate) fn unlimited() -> Self {
-        Budget::new(usize::MAX)
-    }
-
-    pub(crate) fn new(bytes: usize) -> Self {
-        Budget { left: Some(bytes) }
-    }
-
-    pub(crate) fn check(self) -> Result<(), Error> {
-        self.left.map(|_| ()).ok_or(Error::AnswerTooLarge)
-    }
-
-    /// Charges the size of a key and its value to the budget. Returns whether they fit.
-    fn spend(&mut self, kv: &KeyValue) -> bool {
-        let bytes = kv.key.len() + kv.value.len();
-        self.left = self.left.and_then(|left| left.checked_sub(bytes));
-        self.left.is_some()
-    }
-}
-
 /// A key in the result, with its position in key order.
 type Kept = (usize, Item);
 
@@ -132,6 +105,15 @@ fn sort(kept: &mut [Kept], range: &Range) {
     kept.sort_unstable_by(by);
 }
 
+/// The size of the keys in `kept` that are in memory, in bytes.
+fn loaded_bytes(kept: &[Kept]) -> usize {
+    let size = |(_, item): &Kept| match item {
+        Item::Loaded(kv) => budget::size(kv),
+        Item::Stored(_) => 0,
+    };
+    kept.iter().map(size).sum()
+}
+
 // ANCHOR: read
 /// Reads the keys of a range at a revision. If they exceed the budget, the result is incomplete.
 pub(crate) fn read(
@@ -145,24 +127,28 @@ pub(crate) fn read(
     let needs_record = range.sort_by != SortBy::Key || range.has_filter();
     let is_in_order = range.sort_by == SortBy::Key && !range.descending;
     let (mut count, mut passed, mut kept) = (0, 0, Vec::new());
-    let mut left = *budget;
+    let room = budget.answer.unwrap_or(0);
+    let (mut bytes_read, mut bytes_kept, mut is_too_large) = (0, 0, false);
     state.scan(&range.keys, at, |mut item| {
         count += 1;
-        if range.count_only {
+        // The scan reads the value of a single key even to count it.
+        if let (Item::Loaded(kv), true) = (&item, range.count_only && range.keys.is_one()) {
+            bytes_read += budget::size(kv);
+        }
+        if range.count_only || is_too_large {
             return Ok(());
         }
         if needs_record {
             let mut kv = state.load(item)?;
+            bytes_read += budget::size(&kv);
             if !range.passes(&kv) {
                 return Ok(());
             }
             if range.keys_only && range.sort_by != SortBy::Value {
                 kv.value = Bytes::new();
             }
-            // Without a limit on the number of keys, every key collected here ends up in the
-            // result. So stop collecting once the size budget is used up.
-            if limit == usize::MAX && !left.spend(&kv) {
-                return Ok(());
+            if !is_in_order || kept.len() < limit {
+                bytes_kept += budget::size(&kv);
             }
             item = Item::Loaded(kv);
         }
@@ -172,9 +158,14 @@ pub(crate) fn read(
         }
         // Unless the result is in ascending key order, any key may be among the first `limit`. So
         // look at all keys, and from time to time drop those beyond the limit.
-        if !is_in_order && kept.len() >= limit.saturating_mul(2).max(1024) {
+        let is_many = !is_in_order && kept.len() >= limit.saturating_mul(2).max(1024);
+        if is_many || bytes_kept > room.saturating_mul(2) {
             sort(&mut kept, range);
             kept.truncate(limit);
+            if needs_record {
+                bytes_kept = loaded_bytes(&kept);
+                is_too_large = bytes_kept > room;
+            }
         }
         Ok(())
     })?;
@@ -183,12 +174,15 @@ pub(crate) fn read(
         sort(&mut kept, range);
         kept.truncate(limit);
     }
-    if left.check().is_err() {
-        *budget = left;
+    if is_too_large {
+        budget.answer = None;
     }
     let mut kvs = Vec::new();
     for (_, item) in kept {
         let mut kv = state.load(item)?;
+        if !needs_record {
+            bytes_read += budget::size(&kv);
+        }
         if range.keys_only {
             kv.value = Bytes::new();
         }
@@ -197,6 +191,7 @@ pub(crate) fn read(
         }
         kvs.push(kv);
     }
+    budget.charge(usize::try_from(count).unwrap_or(usize::MAX), bytes_read);
     Ok(Found {
         kvs,
         more: passed > limit,

@@ -2,16 +2,20 @@
 
 use std::collections::BTreeMap;
 use std::io;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock, Weak};
+use std::sync::atomic::{AtomicBool, AtomicU64};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, RwLock, Weak};
 
 use bytes::Bytes;
 use tokio::sync::watch;
 
 use crate::api::{Error, Found, Keys, LeaseId, Range, Revision};
+use crate::budget::Budget;
+use crate::file::File;
 use crate::layer::Changes;
 use crate::lease::{Lease, Leases};
-use crate::range::{self, Budget};
-use crate::state::{SharedLayer, State, read, write};
+use crate::range;
+use crate::state::{SharedLayer, State, lock, read, write};
+use crate::tables::Saved;
 
 /// The data that the store and its readers share.
 pub(crate) struct Shared {
@@ -22,6 +26,12 @@ pub(crate) struct Shared {
     /// written early by [`write_ahead`](crate::save::write_ahead), and are then provisional until
     /// the next save. A thread must hold this lock while it writes changes to the file.
     written: Mutex<Revision>,
+    /// Counts the steps of background work towards deleting compacted changes.
+    pub(crate) steps: AtomicU64,
+    /// Held for the whole of a defragmentation.
+    pub(crate) defragmentation: Mutex<()>,
+    /// Whether a defragmentation is holding up reads of the file, or is about to.
+    pub(crate) is_defragmenting: AtomicBool,
 }
 
 impl Shared {
@@ -30,17 +40,33 @@ impl Shared {
             progress: watch::Sender::new(view.revision),
             freed: watch::Sender::new(0),
             written: Mutex::new(view.revision),
+            steps: AtomicU64::new(0),
+            defragmentation: Mutex::default(),
+            is_defragmenting: AtomicBool::new(false),
             visible: RwLock::new(view),
         }
     }
 
     /// Acquires the lock for writing to the file.
     pub(crate) fn written(&self) -> MutexGuard<'_, Revision> {
-        self.written.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.written)
     }
 
     pub(crate) fn view(&self) -> View {
         read(&self.visible).clone()
+    }
+
+    pub(crate) fn state(&self) -> State {
+        read(&self.visible).state.clone()
+    }
+
+    pub(crate) fn file(&self) -> Arc<File> {
+        read(&self.visible).state.saved.file.clone()
+    }
+
+    /// The number of layers in memory.
+    pub(crate) fn layers(&self) -> usize {
+        read(&self.visible).state.layers.len()
     }
 
     pub(crate) fn oldest_layer(&self) -> SharedLayer {
@@ -51,8 +77,7 @@ impl Shared {
     /// or after a compaction. Returns the state for the next changes.
     pub(crate) fn publish(&self, next: &View) -> State {
         let mut visible = write(&self.visible);
-        // Start from the visible state. It has the same layers as `next`, except for any that have
-        // been indexed and dropped in the meantime.
+        // Start from the visible state, because a layer may have been indexed since `next` was made.
         let mut state = visible.state.clone();
         state.begin_layer_if_due();
         if visible.compacted != next.compacted {
@@ -80,17 +105,31 @@ impl Shared {
         visible.state = change(&visible.state);
     }
 
+    /// Switches readers to the newest transaction, and drops the oldest `indexed` layers. The caller
+    /// must hold the lock for writing to the file.
+    pub(crate) fn refresh(&self, indexed: usize) -> io::Result<()> {
+        let saved = Arc::new(Saved::read(&self.file())?);
+        self.change_state(|state| state.with_saved(saved, indexed));
+        Ok(())
+    }
+
     /// Announces that the space used by compacted changes has been freed up to `revision`.
     pub(crate) fn set_freed(&self, revision: Revision) {
-        self.freed
-            .send_if_modified(|freed| std::mem::replace(freed, revision) != revision);
+        self.freed.send_if_modified(|freed| {
+            let is_new = revision > *freed;
+            *freed = revision.max(*freed);
+            is_new
+        });
     }
 
     /// Replaces the whole state with that of a snapshot.
     pub(crate) fn replace(&self, view: View) {
         let revision = view.revision;
-        *write(&self.visible) = view;
+        // Dropping the old state closes its file, which must not hold up readers.
+        let old = std::mem::replace(&mut *write(&self.visible), view);
+        self.freed.send_replace(0);
         self.progress.send_replace(revision);
+        drop(old);
     }
 }
 
@@ -103,6 +142,7 @@ pub struct Reader {
     freed: watch::Receiver<Revision>,
     /// The sender of this channel is dropped after the file is closed.
     is_open: watch::Receiver<()>,
+    damage: Arc<OnceLock<String>>,
 }
 
 impl Reader {
@@ -111,8 +151,14 @@ impl Reader {
             shared: Arc::downgrade(shared),
             progress: shared.progress.subscribe(),
             freed: shared.freed.subscribe(),
-            is_open: shared.view().state.saved.file.is_open.subscribe(),
+            is_open: shared.file().status.is_open.subscribe(),
+            damage: shared.file().status.damage.clone(),
         }
+    }
+
+    pub(crate) fn shared(&self) -> io::Result<Arc<Shared>> {
+        let closed = || io::Error::new(io::ErrorKind::NotConnected, "the store is closed");
+        self.shared.upgrade().ok_or_else(closed)
     }
 
     /// Returns the state after the last [`commit`](crate::store::Store::commit).
@@ -120,8 +166,28 @@ impl Reader {
     /// # Errors
     /// [`NotConnected`](io::ErrorKind::NotConnected) if the store was dropped.
     pub fn view(&self) -> io::Result<View> {
-        let closed = || io::Error::new(io::ErrorKind::NotConnected, "the store is closed");
-        Ok(self.shared.upgrade().ok_or_else(closed)?.view())
+        Ok(self.shared()?.view())
+    }
+
+    /// Describes the damage that has been found in the file, if any, and says what to do.
+    ///
+    /// Every read from the disk is verified. A read of damaged data fails with
+    /// [`InvalidData`](io::ErrorKind::InvalidData), and so does every later
+    /// [`commit`](crate::store::Store::commit).
+    pub fn damage(&self) -> Option<String> {
+        self.damage.get().cloned()
+    }
+
+    /// Whether the disk is full, so that writes to the file are waiting for space.
+    pub fn is_full(&self) -> bool {
+        let shared = self.shared.upgrade();
+        shared.is_some_and(|shared| shared.file().disk.has_backlog())
+    }
+
+    /// Returns the disk space that the file occupies, in bytes. Its length can be twice as large,
+    /// because it may end with a hole.
+    pub fn disk_usage(&self) -> io::Result<u64> {
+        self.shared()?.file().size()
     }
 
     /// Returns a receiver that tracks the newest visible revision.
@@ -131,6 +197,7 @@ impl Reader {
 
     /// Returns a receiver that tracks the revision up to which compacted changes have been freed.
     /// The space is freed in the background, after the next [save](crate::store::Store::save).
+    /// Changes that an unfinished image needs count as freed, although they are deleted later.
     pub fn freed(&self) -> watch::Receiver<Revision> {
         from_now_on(&self.freed)
     }
@@ -171,6 +238,8 @@ fn from_now_on(changes: &watch::Receiver<Revision>) -> watch::Receiver<Revision>
 }
 
 /// A view of the store at one revision. Later writes do not affect the view.
+///
+/// Drop a view soon: while it exists, the store cannot reuse the space that it frees.
 #[derive(Clone)]
 pub struct View {
     pub(crate) state: State,
@@ -193,16 +262,37 @@ impl View {
 
     /// Reads keys.
     pub fn range(&self, range: &Range) -> io::Result<Result<Found, Error>> {
+        self.range_within(range, usize::MAX)
+    }
+
+    /// Reads keys, but fails with [`Error::AnswerTooLarge`] if they take more than `max_bytes`.
+    pub fn range_within(
+        &self,
+        range: &Range,
+        max_bytes: usize,
+    ) -> io::Result<Result<Found, Error>> {
         let at = range
             .check()
             .and_then(|()| range.at(self.revision, self.compacted));
         match at {
             Ok(at) => {
                 let at = at.unwrap_or(self.revision);
-                range::read(&self.state, range, at, &mut Budget::unlimited()).map(Ok)
+                let budget = &mut Budget::for_answer(max_bytes);
+                let found = self.explain(range::read(&self.state, range, at, budget))?;
+                Ok(budget.check().map(|()| found))
             }
             Err(error) => Ok(Err(error)),
         }
+    }
+
+    /// Whether reading keys may have to wait for a [defragmentation](Reader::defragment).
+    pub fn may_block(&self) -> bool {
+        self.state.saved.is_pending()
+    }
+
+    /// Names the file in the error of a read.
+    pub(crate) fn explain<T>(&self, result: io::Result<T>) -> io::Result<T> {
+        result.map_err(|error| self.state.saved.file.explain(&error))
     }
 
     /// The ids of the leases. Unlike keys, leases are always read in their current state, not as of
@@ -228,13 +318,14 @@ impl View {
         };
         let mut hash = crc32fast::Hasher::new();
         let mut record = Vec::new();
-        self.state.scan(&Keys::all(), at, |item| {
+        let scanned = self.state.scan(&Keys::all(), at, |item| {
             let kv = self.state.load(item)?;
             crate::record::encode(&kv.key, Some(&kv), &mut record);
             hash.update(&kv.mod_revision.to_le_bytes());
             hash.update(&record);
             Ok(())
-        })?;
+        });
+        self.explain(scanned)?;
         Ok(Ok(hash.finalize()))
     }
 
@@ -243,17 +334,14 @@ impl View {
         self.extras.get(name).cloned()
     }
 
-    /// Returns two sizes in bytes: the total size of the store including free space, and the size
-    /// of the keys and values alone.
+    /// Returns two sizes in bytes: the [disk usage](Reader::disk_usage) including free pages, and
+    /// the size of the keys and values alone.
     pub fn size(&self) -> io::Result<(u64, u64)> {
         let layers = self.state.layers.iter();
         let recent: usize = layers.map(|layer| read(layer).bytes).sum();
         let saved = &self.state.saved;
         let used = saved.bytes.saturating_add(recent as u64);
-        let total = match &saved.file.path {
-            Some(path) => std::fs::metadata(path)?.len(),
-            None => used,
-        };
+        let total = saved.file.size()?;
         Ok((total.max(used), used))
     }
 }

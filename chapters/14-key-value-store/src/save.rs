@@ -11,46 +11,63 @@ use std::sync::Arc;
 use bytes::Bytes;
 use redb::WriteTransaction;
 
-use crate::api::{LeaseId, Revision};
-use crate::file::{ATTACHED, CHANGES, EXTRAS, LEASES, META, Saved, failed, put_number};
+use crate::api::{Event, LeaseId, Revision};
+use crate::file::failed;
 use crate::layer::{Changes, LeaseChange};
 use crate::reader::{Shared, View};
 use crate::record;
 use crate::state::read;
 use crate::store::Store;
+use crate::tables::{ATTACHED, CHANGES, EXTRAS, LEASES, META, put_number};
+
+/// Changes are written ahead once they have this many bytes. If the disk fills up, little is then
+/// left that has to be saved before the store can shrink.
+pub(crate) const WRITE_AHEAD_BYTES: usize = 4 << 20;
 
 impl Store {
     /// Makes all changes durable, together with a note, in one transaction. After a restart,
     /// [`note`](Store::note) returns this note, so the caller knows which commands are in the file.
+    ///
+    /// # Errors
+    /// After [`StorageFull`](io::ErrorKind::StorageFull), the store remains usable, and the call can
+    /// be repeated. Until it succeeds, a restart finds either this save or an earlier one.
     pub fn save(&mut self, note: &[u8]) -> io::Result<()> {
         self.commit()?;
         self.keeper.pause();
-        let saved = self.write_all(note);
-        let file = &self.state().saved.file;
-        saved.map_err(|error| file.name(&error))?;
-        self.new_leases.clear();
+        let saved = self.write_durably(note);
+        self.keeper.resume();
+        saved.map_err(|error| self.file.explain(&error))?;
         self.note = Some(note.to_vec());
-        self.saved_compaction = self.compacted();
-        self.next.state = self.shared.view().state;
+        self.saved_compaction = self.compacted;
         self.keeper.catch_up(&self.shared)
     }
 
+    fn write_durably(&mut self, note: &[u8]) -> io::Result<()> {
+        let shared = self.shared.clone();
+        let mut written = shared.written();
+        let has_compacted = self.compacted != self.saved_compaction;
+        self.file.disk.set_shrinking(has_compacted);
+        self.file.disk.flush()?;
+        self.write_all(&mut written, note)?;
+        self.new_leases.clear();
+        self.file.disk.flush()?;
+        self.file.adjust_reserve();
+        Ok(())
+    }
+
     // ANCHOR: save
-    fn write_all(&self, note: &[u8]) -> io::Result<()> {
-        let mut written = self.shared.written();
-        let file = &self.state().saved.file;
-        let txn = file.begin_write()?;
-        write_changes(&txn, &self.next, *written)?;
+    fn write_all(&self, written: &mut Revision, note: &[u8]) -> io::Result<()> {
+        let view = self.view();
+        let txn = self.file.begin_write()?;
+        write_changes(&txn, &view, *written)?;
         write_leases(&txn, &self.new_leases)?;
-        write_extras(&txn, &self.next.extras)?;
-        write_meta(&txn, self.revision(), self.compacted(), Some(note))?;
+        write_extras(&txn, &view.extras)?;
+        write_meta(&txn, view.revision, view.compacted, Some(note))?;
         txn.commit().map_err(failed)?;
-        *written = self.revision();
+        *written = view.revision;
         // The file reuses freed pages only when nobody is reading an older state. So switch the
         // readers to the new state.
-        let saved = Arc::new(Saved::read(file)?);
-        self.shared.change_state(|state| state.with_saved(saved, 0));
-        Ok(())
+        self.shared.refresh(0)
     }
     // ANCHOR_END: save
 }
@@ -60,14 +77,30 @@ impl Store {
 /// any newer changes. Returns `false` if there are too few changes to be worth a transaction.
 pub(crate) fn write_ahead(written: &mut Revision, shared: &Shared) -> io::Result<bool> {
     let view = shared.view();
-    if view.revision - *written < view.state.write_ahead_size() {
+    if view.revision - *written < view.state.write_ahead_size()
+        && bytes_after(&view, *written) < WRITE_AHEAD_BYTES
+    {
         return Ok(false);
     }
     let txn = view.state.saved.file.begin_write()?;
     write_changes(&txn, &view, *written)?;
     txn.commit().map_err(failed)?;
     *written = view.revision;
+    shared.refresh(0)?;
     Ok(true)
+}
+
+/// The size of the keys and values in the visible revisions after `written`.
+fn bytes_after(view: &View, written: Revision) -> usize {
+    let mut bytes = 0;
+    for layer in &view.state.layers {
+        let layer = read(layer);
+        let changes = layer.changes_from(written + 1).iter();
+        for changes in changes.take_while(|changes| changes.revision <= view.revision) {
+            bytes += changes.events.iter().map(Event::bytes).sum::<usize>();
+        }
+    }
+    bytes
 }
 
 /// Writes the changes of the revisions after `written`.

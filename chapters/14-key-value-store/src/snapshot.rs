@@ -5,26 +5,29 @@
 //! little-endian order.
 
 use std::collections::BTreeMap;
-use std::io::{self, BufReader, BufWriter, Read, Write};
+use std::fs;
+use std::io::{self, BufReader, Read};
 use std::sync::Arc;
 
 use bytes::Bytes;
-use redb::ReadableTable;
 
-use crate::api::{KeyValue, LeaseId, Revision};
-use crate::file::{CHANGES, File, META, create_tables, failed, number, put_number};
+use crate::api::{KeyValue, Revision};
+use crate::disk::is_full;
+use crate::file::{File, failed, named, rename};
 use crate::index::{write_attached, write_index};
-use crate::keeper::Keeper;
-use crate::layer::{LeaseChange, Place, Version};
+use crate::layer::{LeaseChange, Version};
 use crate::open::view;
 use crate::reader::View;
 use crate::record::{self, damaged};
 use crate::save::{write_extras, write_leases, write_meta};
-use crate::state::read;
 use crate::store::Store;
 use crate::summary;
+use crate::tables::{CHANGES, META, create_tables, number, put_number};
 
-const MAGIC: &[u8; 16] = b"key-value store\x01";
+/// The extension of the file that a snapshot is restored to.
+pub(crate) const RESTORING: &str = "restoring";
+
+pub(crate) const MAGIC: &[u8; 16] = b"key-value store\x01";
 
 /// The maximum size of one record, in bytes. Commands are smaller.
 const MAX_RECORD: u64 = 1 << 30;
@@ -32,80 +35,6 @@ const MAX_RECORD: u64 = 1 << 30;
 /// The maximum number of changes in memory while a snapshot is read. Unit tests use a smaller
 /// number, so that they can fill a chunk quickly.
 pub(crate) const CHUNK: usize = if cfg!(test) { 1000 } else { 100_000 };
-
-/// A store at one revision, ready to be written.
-pub(crate) struct Image {
-    view: View,
-    leases: Vec<(LeaseId, i64)>,
-}
-
-impl Image {
-    // ANCHOR: image
-    pub(crate) fn new(store: &Store) -> Self {
-        Image {
-            view: store.next.clone(),
-            leases: read(store.leases()).times(),
-        }
-    }
-    // ANCHOR_END: image
-
-    pub(crate) fn write(&self, to: &mut dyn Write) -> io::Result<()> {
-        let mut to = BufWriter::with_capacity(1 << 16, to);
-        to.write_all(MAGIC)?;
-        to.write_all(&self.view.revision.to_le_bytes())?;
-        to.write_all(&self.view.compacted.unwrap_or(-1).to_le_bytes())?;
-        write_length(&mut to, self.leases.len())?;
-        for (id, ttl) in &self.leases {
-            to.write_all(&id.to_le_bytes())?;
-            to.write_all(&ttl.to_le_bytes())?;
-        }
-        write_length(&mut to, self.view.extras.len())?;
-        for (name, value) in &*self.view.extras {
-            write_bytes(&mut to, name.as_bytes())?;
-            write_bytes(&mut to, value)?;
-        }
-        let mut change = |(revision, position): Place, record: &[u8]| {
-            to.write_all(&revision.to_le_bytes())?;
-            to.write_all(&position.to_le_bytes())?;
-            write_bytes(&mut to, record)
-        };
-        let saved = &self.view.state.saved;
-        let indexed = ..=(saved.indexed, u32::MAX);
-        for entry in saved.changes.range(indexed).map_err(failed)? {
-            let (place, record) = entry.map_err(failed)?;
-            change(place.value(), record.value())?;
-        }
-        let mut record = Vec::new();
-        for layer in &self.view.state.layers {
-            let mut next = 0;
-            // Lock the layer for one revision at a time, because commands may still be adding
-            // changes to the layer.
-            while let Some(changes) = read(layer).changes.get(next).cloned() {
-                next += 1;
-                if changes.revision > self.view.revision {
-                    break;
-                }
-                for (position, event) in (0..).zip(&changes.events) {
-                    let kv = Some(&event.kv).filter(|_| !event.is_delete);
-                    record::encode(&event.kv.key, kv, &mut record);
-                    change((changes.revision, position), &record)?;
-                }
-            }
-        }
-        // This marks the end: no change has revision 0.
-        change((0, 0), &[])?;
-        to.flush()
-    }
-}
-
-fn write_length(to: &mut impl Write, length: usize) -> io::Result<()> {
-    to.write_all(&(length as u64).to_le_bytes())
-}
-
-fn write_bytes(to: &mut impl Write, bytes: &[u8]) -> io::Result<()> {
-    write_length(to, bytes.len())?;
-    to.write_all(bytes)
-}
 
 fn read_array<const N: usize>(from: &mut impl Read) -> io::Result<[u8; N]> {
     let mut bytes = [0; N];
@@ -173,35 +102,70 @@ impl Store {
     /// [`Reader`](crate::Reader)s see the new contents. The next [`save`](Store::save) makes these
     /// contents durable. If the store is closed before then, it reopens either empty or with the
     /// contents and the note of the previous save.
+    ///
+    /// The new contents are written to a second file, which then replaces the first. If that fails,
+    /// the second file is deleted, and the store can be opened again as of its last save.
     pub fn restore_over(self, from: &mut dyn Read) -> io::Result<Store> {
-        let shared = self.shared;
+        self.restore_over_with(from, |_| Ok(()))
+    }
+
+    /// Restores a snapshot like [`restore_over`](Store::restore_over), and calls `before_visible`
+    /// with the new contents before any reader sees them. If that call fails, so does the restore.
+    pub fn restore_over_with(
+        self,
+        from: &mut dyn Read,
+        before_visible: impl FnOnce(&View) -> io::Result<()>,
+    ) -> io::Result<Store> {
         // End the background work on the old state. The new store starts its own.
         drop(self.keeper);
-        let mut written = shared.written();
-        let state = shared.view().state;
-        let file = &state.saved.file;
-        let view = restore(file, state.layer_size, from)?;
-        shared.replace(view.clone());
+        let mut written = self.shared.written();
+        let layer_size = self.shared.state().layer_size;
+        let fill = |file: File| {
+            let file = Arc::new(file);
+            file.disk.flush()?;
+            let view = file.disk.without_backlog(|| {
+                restore(&file, from)?;
+                view(&file, layer_size)
+            })?;
+            before_visible(&view)?;
+            Ok::<_, io::Error>(view)
+        };
+        let status = self.file.status.clone();
+        let view = match self.file.path() {
+            None => fill(File::in_memory(status)?)?,
+            Some(path) => {
+                let new = path.with_extension(RESTORING);
+                let replace = || {
+                    fs::write(&new, b"")?;
+                    let view = fill(File::open(&new, path, status)?)?;
+                    rename(&new, path).map(|()| view)
+                };
+                replace().map_err(|error| {
+                    let _ = fs::remove_file(&new);
+                    // Other errors are those of the snapshot, not of the file.
+                    if is_full(&error) {
+                        named(&new, &error)
+                    } else {
+                        error
+                    }
+                })?
+            }
+        };
         *written = view.revision;
-        drop(written);
-        let keeper = Keeper::start(&shared)?;
-        Ok(Store::new(shared, keeper, view, None))
+        self.shared.replace(view);
+        drop((written, self.file));
+        let mut store = Store::start(self.shared, None)?;
+        store.set_cluster_version(self.cluster_version);
+        Ok(store)
     }
 }
 
-/// Replaces the contents of a file with those of a snapshot, in one transaction.
-pub(crate) fn restore(
-    file: &Arc<File>,
-    layer_size: usize,
-    from: &mut dyn Read,
-) -> io::Result<View> {
+/// Writes the contents of a snapshot to a new file. They are marked as restored until the next
+/// save, which writes the matching note.
+fn restore(file: &File, from: &mut dyn Read) -> io::Result<()> {
     let from = &mut BufReader::with_capacity(1 << 16, from);
     let (revision, compacted) = read_header(from)?;
-    let mut txn = file.begin_write()?;
-    // Do not make this transaction durable. The restored state must become durable only with the
-    // next save, which writes the matching note.
-    let durability = txn.set_durability(redb::Durability::None);
-    durability.map_err(|error| io::Error::other(error.to_string()))?;
+    let txn = file.begin_write()?;
     create_tables(&txn)?;
     for _ in 0..read_number(from)? {
         let grant = LeaseChange::Grant(read_number(from)?, read_number(from)?);
@@ -219,8 +183,7 @@ pub(crate) fn restore(
     put_number(&mut meta, "indexed", revision)?;
     put_number(&mut meta, "reached", revision)?;
     drop(meta);
-    txn.commit().map_err(failed)?;
-    view(file, layer_size)
+    txn.commit().map_err(failed)
 }
 
 /// Restores the next changes. Returns whether there may be more.

@@ -2,13 +2,13 @@
 
 use std::collections::BTreeMap;
 use std::io;
-use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
 
 use bytes::Bytes;
 
 use crate::api::{Event, KeyValue, Keys, LeaseId, Revision};
-use crate::file::Saved;
 use crate::layer::{Changes, Layer, Place, Version};
+use crate::tables::Saved;
 
 /// A layer that several threads share. Only the last layer of a state changes.
 pub(crate) type SharedLayer = Arc<RwLock<Layer>>;
@@ -22,6 +22,11 @@ pub(crate) fn read<T>(lock: &RwLock<T>) -> RwLockReadGuard<'_, T> {
 /// Locks for writing, even after a panic in another thread.
 pub(crate) fn write<T>(lock: &RwLock<T>) -> RwLockWriteGuard<'_, T> {
     lock.write().unwrap_or_else(PoisonError::into_inner)
+}
+
+/// Locks a mutex, even after a panic in another thread.
+pub(crate) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 /// The number of keys that a reader copies from a layer at once.
@@ -132,8 +137,9 @@ impl State {
                 return Ok(version.kv.clone());
             }
         }
-        match self.saved.find(key, at)? {
-            Some(place) => self.saved.load(place),
+        let tables = self.saved.tables()?;
+        match tables.find(key, at)? {
+            Some(place) => tables.load(place),
             None => Ok(None),
         }
     }
@@ -151,12 +157,13 @@ impl State {
         if let Some(kv) = layers.find_map(|layer| Some(read(layer).get(key, at)?.kv.clone())) {
             return Ok((kv, true));
         }
-        let Some(place) = self.saved.find(key, at)? else {
+        let tables = self.saved.tables()?;
+        let Some(place) = tables.find(key, at)? else {
             return Ok((None, true));
         };
-        Ok(match self.saved.summary(key, place)? {
+        Ok(match tables.summary(key, place)? {
             Some(summary) => (Some(summary), false),
-            None => (self.saved.load(place)?, true),
+            None => (tables.load(place)?, true),
         })
     }
 
@@ -199,7 +206,7 @@ impl State {
             return found.map_or(Ok(()), |kv| each(Item::Loaded(kv)));
         }
         let mut recent = self.recent(keys, at).into_iter().peekable();
-        self.saved.scan(keys, at, |key, place| {
+        self.saved.tables()?.scan(keys, at, |key, place| {
             while let Some((_, kv)) = recent.next_if(|(recent, _)| recent[..] < *key) {
                 kv.map_or(Ok(()), |kv| each(Item::Loaded(kv)))?;
             }
@@ -218,7 +225,11 @@ impl State {
     pub(crate) fn load(&self, item: Item) -> io::Result<KeyValue> {
         match item {
             Item::Loaded(kv) => Ok(kv),
-            Item::Stored(place) => self.saved.load(place)?.ok_or_else(crate::record::damaged),
+            Item::Stored(place) => self
+                .saved
+                .tables()?
+                .load(place)?
+                .ok_or_else(crate::record::damaged),
         }
     }
 }

@@ -1,18 +1,21 @@
 //! The state machine: carries out commands.
 
+use std::collections::BTreeMap;
 use std::io;
 use std::sync::{Arc, RwLock};
 
 use bytes::Bytes;
 
-use crate::api::{
-    Answer, Command, Delete, Error, Event, KeyValue, LeaseId, MAX_TTL, Outcome, Put, Revision,
-};
+use crate::api::{Answer, Command, Error, LeaseId, MAX_TTL, Outcome, Revision};
+use crate::budget::Budget;
+use crate::execution::Execution;
+use crate::file::File;
 use crate::keeper::Keeper;
-use crate::layer::{LeaseChange, Previous};
+use crate::layer::LeaseChange;
 use crate::lease::Leases;
 use crate::reader::{Reader, Shared, View};
-use crate::state::{State, write};
+use crate::save::WRITE_AHEAD_BYTES;
+use crate::state::write;
 
 /// A key-value store with etcd's data model. All writes go through this type, while [`Reader`]s can
 /// read on any thread.
@@ -21,16 +24,19 @@ use crate::state::{State, write};
 /// commands from a log, as `raft-node` does.
 pub struct Store {
     pub(crate) shared: Arc<Shared>,
-    /// The state, including the changes that readers do not see yet.
-    pub(crate) next: View,
     /// Works on the file in the background.
     pub(crate) keeper: Keeper,
-    /// The changes of the current command.
-    events: Vec<Event>,
-    /// Limits the total size of the previous values kept for the current command.
-    previous: Previous,
-    /// The revision at which the background thread was last woken.
-    announced: Revision,
+    pub(crate) file: Arc<File>,
+    // The next four fields include the changes that readers do not see yet. The store keeps no
+    // `View`: while it is idle, that would keep the database from reusing pages.
+    revision: Revision,
+    pub(crate) compacted: Option<Revision>,
+    extras: Arc<BTreeMap<String, Bytes>>,
+    leases: Arc<RwLock<Leases>>,
+    /// The revision at which the background thread is woken next.
+    wake_at: Revision,
+    /// The size of the keys and values written since that thread was last woken.
+    new_bytes: usize,
     /// The changes of leases since the last save.
     pub(crate) new_leases: Vec<LeaseChange>,
     /// The I/O error that interrupted a command, if any. The store is unusable after such an error.
@@ -46,29 +52,32 @@ pub struct Store {
 pub const CLUSTER_VERSION: u32 = 2;
 
 impl Store {
-    pub(crate) fn new(
-        shared: Arc<Shared>,
-        keeper: Keeper,
-        view: View,
-        note: Option<Vec<u8>>,
-    ) -> Store {
-        Store {
+    pub(crate) fn start(shared: Arc<Shared>, note: Option<Vec<u8>>) -> io::Result<Store> {
+        let view = shared.view();
+        view.state.saved.file.adjust_reserve();
+        Ok(Store {
+            keeper: Keeper::start(&shared)?,
             shared,
-            keeper,
-            announced: view.revision,
-            saved_compaction: view.compacted,
-            next: view,
-            events: Vec::new(),
-            previous: Previous::default(),
+            file: view.state.saved.file.clone(),
+            revision: view.revision,
+            compacted: view.compacted,
+            extras: view.extras,
+            leases: view.leases,
+            wake_at: view.revision.saturating_add(view.state.write_ahead_size()),
+            new_bytes: 0,
             new_leases: Vec::new(),
             failed: None,
             note,
+            saved_compaction: view.compacted,
             cluster_version: CLUSTER_VERSION,
-        }
+        })
     }
 
     /// Selects the rules by which later commands are applied. All replicas must change the version
     /// at the same command. The default is [`CLUSTER_VERSION`].
+    ///
+    /// From version 2 on, a command is refused if it exceeds
+    /// [`MAX_ANSWER`](crate::api::MAX_ANSWER) or [`MAX_WORK`](crate::api::MAX_WORK).
     pub fn set_cluster_version(&mut self, version: u32) {
         self.cluster_version = version;
     }
@@ -80,10 +89,12 @@ impl Store {
         if self.failed.is_none() {
             match self.carry_out(command) {
                 Ok(answer) => result = answer,
-                Err(error) => self.failed = Some((error.kind(), error.to_string())),
+                Err(error) => {
+                    let error = self.file.explain(&error);
+                    self.failed = Some((error.kind(), error.to_string()));
+                }
             }
         }
-        self.end_revision();
         Outcome {
             revision: self.revision(),
             result,
@@ -95,144 +106,57 @@ impl Store {
             return Ok(Err(error));
         }
         match command {
-            Command::Put(put) => match self.next.is_possible(&put)? {
-                Ok(()) => self.put(put).map(Ok),
-                Err(error) => Ok(Err(error)),
-            },
-            Command::Delete(delete) => self.delete(&delete).map(Ok),
-            Command::Txn(txn) => {
-                let mut decisions = Vec::new();
-                match self.next.decide(&txn, &mut decisions)? {
-                    Ok(()) => self.run(txn, &mut decisions.into_iter()).map(Ok),
+            Command::Put(put) => {
+                self.execute(|execution| match execution.view.is_possible(&put)? {
+                    Ok(()) => execution.put(put).map(Ok),
                     Err(error) => Ok(Err(error)),
-                }
+                })
             }
+            Command::Delete(delete) => self.execute(|execution| execution.delete(&delete).map(Ok)),
+            Command::Txn(txn) => self.execute(|execution| execution.txn(&txn)),
             Command::Compact(revision) => Ok(self.compact(revision)),
             Command::Grant(id, ttl) => Ok(self.grant(id, ttl)),
             Command::Revoke(id) => self.revoke(id),
         }
     }
 
-    // ANCHOR: put
-    pub(crate) fn put(&mut self, put: Put) -> io::Result<Answer> {
-        let revision = self.next_revision();
-        let (previous, has_value) = self.overwritten_by(&put)?;
-        let mut kv = KeyValue {
-            key: put.key,
-            create_revision: revision,
-            mod_revision: revision,
-            version: 1,
-            value: put.value,
-            lease: put.lease,
-        };
-        if let Some(previous) = &previous {
-            kv.create_revision = previous.create_revision;
-            kv.version = previous.version + 1;
-            if put.ignore_value {
-                kv.value = previous.value.clone();
-            }
-            if put.ignore_lease {
-                kv.lease = previous.lease;
-            }
-        }
-        let answer = previous.clone().filter(|_| put.prev_kv);
-        self.write(kv.key.clone(), Some(kv), previous, has_value);
-        Ok(Answer::Put(answer))
-    }
-    // ANCHOR_END: put
-
-    /// Reads the state of a key before a put. Also returns whether that state includes the key's
-    /// value. The value may be left out if the put does not need it.
-    fn overwritten_by(&self, put: &Put) -> io::Result<(Option<KeyValue>, bool)> {
-        let (state, revision) = (self.state(), self.next_revision());
-        if put.prev_kv || put.ignore_value {
-            Ok((state.get(&put.key, revision)?, true))
+    /// Runs a command that may change keys. If the command is refused, nothing changes.
+    fn execute(
+        &mut self,
+        command: impl FnOnce(&mut Execution) -> io::Result<Result<Answer, Error>>,
+    ) -> io::Result<Result<Answer, Error>> {
+        let budget = if self.cluster_version >= 2 {
+            Budget::limited()
         } else {
-            state.get_or_summary(&put.key, revision)
+            Budget::unlimited()
+        };
+        let mut execution = Execution::new(self.view(), budget);
+        let result = command(&mut execution)?;
+        let result = execution.budget.check().and(result);
+        if result.is_err() {
+            execution.undo(0);
+        } else if let Some(bytes) = execution.finish() {
+            self.revision += 1;
+            self.new_bytes += bytes;
         }
-    }
-
-    pub(crate) fn delete(&mut self, delete: &Delete) -> io::Result<Answer> {
-        let (mut found, mut answer) = (Vec::new(), Vec::new());
-        let (state, mut previous) = (self.state(), self.previous);
-        state.scan(&delete.keys, self.next_revision(), |item| {
-            let kv = state.load(item)?;
-            if delete.prev_kv {
-                answer.push(kv.clone());
-            }
-            found.push((kv.key.clone(), kv.lease, previous.keep(kv)));
-            Ok(())
-        })?;
-        self.previous = previous;
-        let count = i64::try_from(found.len()).unwrap_or(i64::MAX);
-        for (key, lease, previous) in found {
-            self.add(key, None, lease, previous);
-        }
-        Ok(Answer::Delete(count, answer))
-    }
-
-    /// Adds a change to the revision of the current command. `kv` is `None` for a deletion.
-    /// `has_value` says whether `previous` includes the key's value.
-    fn write(
-        &mut self,
-        key: Bytes,
-        kv: Option<KeyValue>,
-        previous: Option<KeyValue>,
-        has_value: bool,
-    ) {
-        let old_lease = previous.as_ref().map_or(0, |kv| kv.lease);
-        let previous = previous.filter(|_| has_value);
-        let prev_kv = previous.and_then(|kv| self.previous.keep(kv));
-        self.add(key, kv, old_lease, prev_kv);
-    }
-
-    /// Adds a change. `prev_kv` is the state of the key before the change. It is `None` if the key
-    /// is new, if the old value was not read, or if the size limit of [`Previous`] is exceeded.
-    fn add(
-        &mut self,
-        key: Bytes,
-        kv: Option<KeyValue>,
-        old_lease: LeaseId,
-        prev_kv: Option<KeyValue>,
-    ) {
-        let lease = kv.as_ref().map_or(0, |kv| kv.lease);
-        if old_lease != lease {
-            let mut leases = write(&self.next.leases);
-            leases.detach(old_lease, &key);
-            leases.attach(lease, &key);
-        }
-        // A command has far fewer than `u32::MAX` changes.
-        let position = u32::try_from(self.events.len()).unwrap_or(u32::MAX);
-        let place = (self.next_revision(), position);
-        let event = self.state().write(place, key, kv, old_lease, prev_kv);
-        self.events.push(event);
-    }
-
-    /// Ends the revision of the current command, if the command has changed a key.
-    fn end_revision(&mut self) {
-        self.previous = Previous::default();
-        if !self.events.is_empty() {
-            self.next.revision += 1;
-            let events = std::mem::take(&mut self.events);
-            self.state().end_revision(self.revision(), events);
-        }
+        Ok(result)
     }
 
     fn compact(&mut self, revision: Revision) -> Result<Answer, Error> {
         // As in etcd, -1 means that nothing was compacted yet. So a compaction at revision 0 is
         // accepted if it is the first compaction.
-        if revision <= self.compacted().unwrap_or(-1) {
+        if revision <= self.compacted.unwrap_or(-1) {
             return Err(Error::Compacted);
         }
         if revision > self.revision() {
             return Err(Error::Future);
         }
-        self.next.compacted = Some(revision);
+        self.compacted = Some(revision);
         Ok(Answer::Done)
     }
 
     fn grant(&mut self, id: LeaseId, ttl: i64) -> Result<Answer, Error> {
-        let mut leases = write(&self.next.leases);
+        let mut leases = write(&self.leases);
         if id == 0 {
             return Err(Error::LeaseNotFound);
         }
@@ -248,16 +172,14 @@ impl Store {
     }
 
     fn revoke(&mut self, id: LeaseId) -> io::Result<Result<Answer, Error>> {
-        let Some(keys) = write(&self.next.leases).revoke(id) else {
+        let Some(keys) = write(&self.leases).revoke(id) else {
             return Ok(Err(Error::LeaseNotFound));
         };
         self.new_leases.push(LeaseChange::Revoke(id));
-        for key in keys {
-            if let Some(kv) = self.state().get(&key, self.next_revision())? {
-                self.write(key, None, Some(kv), true);
-            }
-        }
-        Ok(Ok(Answer::Done))
+        self.execute(|execution| {
+            keys.into_iter().try_for_each(|key| execution.expire(key))?;
+            Ok(Ok(Answer::Done))
+        })
     }
 
     /// Makes all commands so far visible to readers. Their changes are not durable yet.
@@ -265,10 +187,12 @@ impl Store {
         if let Some((kind, error)) = &self.failed {
             return Err(io::Error::new(*kind, error.clone()));
         }
+        self.file.check()?;
         self.keeper.check()?;
-        self.next.state = self.shared.publish(&self.next);
-        if self.revision() - self.announced >= self.state().write_ahead_size() {
-            self.announced = self.revision();
+        let state = self.shared.publish(&self.view());
+        if self.revision >= self.wake_at || self.new_bytes >= WRITE_AHEAD_BYTES {
+            self.wake_at = self.revision.saturating_add(state.write_ahead_size());
+            self.new_bytes = 0;
             self.keeper.wake();
         }
         Ok(())
@@ -281,12 +205,12 @@ impl Store {
 
     /// Returns a small application-defined record.
     pub fn extra(&self, name: &str) -> Option<Bytes> {
-        self.next.extra(name)
+        self.extras.get(name).cloned()
     }
 
     /// Sets or removes a small record. It is saved with the keys, but has no revisions.
     pub fn set_extra(&mut self, name: &str, value: Option<&[u8]>) {
-        let extras = Arc::make_mut(&mut self.next.extras);
+        let extras = Arc::make_mut(&mut self.extras);
         match value {
             Some(value) => _ = extras.insert(name.to_owned(), Bytes::copy_from_slice(value)),
             None => _ = extras.remove(name),
@@ -295,7 +219,7 @@ impl Store {
 
     /// The current revision.
     pub fn revision(&self) -> Revision {
-        self.next.revision
+        self.revision
     }
 
     /// Returns a reader, which works on any thread.
@@ -303,16 +227,15 @@ impl Store {
         Reader::new(&self.shared)
     }
 
-    pub(crate) fn compacted(&self) -> Option<Revision> {
-        self.next.compacted
-    }
-
-    pub(crate) fn state(&self) -> &State {
-        &self.next.state
-    }
-
-    pub(crate) fn leases(&self) -> &RwLock<Leases> {
-        &self.next.leases
+    /// The state after the last command, even if it is not committed yet.
+    pub(crate) fn view(&self) -> View {
+        View {
+            state: self.shared.state(),
+            revision: self.revision,
+            compacted: self.compacted,
+            extras: self.extras.clone(),
+            leases: self.leases.clone(),
+        }
     }
 }
 

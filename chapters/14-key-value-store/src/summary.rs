@@ -22,9 +22,10 @@ use bytes::Bytes;
 use redb::{AccessGuard, ReadableTable, Table, WriteTransaction};
 
 use crate::api::{KeyValue, LeaseId, Revision};
-use crate::file::{SUMMARIES, failed};
+use crate::file::failed;
 use crate::layer::{Place, Version};
 use crate::record::damaged;
+use crate::tables::SUMMARIES;
 
 /// The maximum number of summaries in a row. Larger blocks take less space, but a search reads half
 /// a block on average.

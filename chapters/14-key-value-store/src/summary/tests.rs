@@ -1,7 +1,7 @@
 //! Summaries must avoid reads of old values without changing any answer.
 
 use proptest::prelude::*;
-use redb::{ReadableDatabase, ReadableTableMetadata};
+use redb::ReadableTableMetadata;
 
 use super::*;
 use crate::Store;
@@ -53,7 +53,7 @@ async fn filled() -> Store {
 }
 
 fn blocks(store: &Store) -> u64 {
-    let txn = store.state().saved.file.database.begin_read();
+    let txn = store.file.begin_read();
     let table = txn.expect("the store is in memory").open_table(SUMMARIES);
     let length = table.expect("the table exists").len();
     length.expect("the store is in memory")
@@ -90,14 +90,14 @@ async fn a_put_does_not_read_the_old_value_but_watchers_get_it() {
         let previous = event.prev_kv.expect("the key existed");
         assert_eq!((&previous.value[..], previous.lease), (&b"old"[..], 7));
     }
-    let lease = store.next.lease(7).expect("the store is in memory");
+    let lease = store.view().lease(7).expect("the store is in memory");
     assert!(lease.expect("the lease exists").keys.is_empty());
 }
 
 #[tokio::test]
 async fn a_file_without_summaries_gives_the_same_events() {
     let mut earlier = filled().await;
-    let file = earlier.state().saved.file.clone();
+    let file = earlier.file.clone();
     let txn = file.begin_write().expect("the store is in memory");
     assert!(txn.delete_table(SUMMARIES).expect("the store is in memory"));
     txn.commit().expect("the store is in memory");

@@ -2,11 +2,12 @@
 
 use std::fs;
 use std::io::ErrorKind;
-use std::time::{Duration, Instant};
 
 use ch14_key_value_store::Store;
 use ch14_key_value_store::api::{Command, Keys, Put, Range};
 use raft_node::Machine;
+
+use crate::space;
 
 fn put(store: &mut Store, key: &str, value: &str) {
     let outcome = store.apply(Command::Put(Put {
@@ -117,6 +118,21 @@ fn an_incomplete_snapshot_is_refused_and_views_keep_the_old_state() {
 }
 
 #[test]
+fn a_restored_state_can_be_inspected_before_readers_see_it() {
+    let mut other = Store::in_memory();
+    put(&mut other, "a", "1");
+    other.set_extra("name", Some(b"value"));
+    let store = Store::in_memory();
+    let (reader, mut seen) = (store.reader(), None);
+    let restored = store.restore_over_with(&mut &space::image(&other)[..], |view| {
+        seen = Some((view.extra("name"), reader.view()?.revision()));
+        Ok(())
+    });
+    assert_eq!(count(&restored.expect("the image is restored")), 1);
+    assert_eq!(seen, Some((Some("value".into()), 1)));
+}
+
+#[test]
 fn later_writes_do_not_affect_an_image() {
     let mut store = Store::in_memory();
     put(&mut store, "a", "1");
@@ -140,6 +156,8 @@ fn a_file_of_another_kind_is_refused_by_name() {
         let message = refused.to_string();
         assert!(message.contains(&file.display().to_string()), "{message}");
     };
+    fs::write(&file, "").expect("the file is written");
+    refused();
     fs::write(&file, "no database".repeat(1000)).expect("the file is written");
     refused();
     fs::remove_file(&file).expect("the file exists");
@@ -178,6 +196,8 @@ fn a_damaged_file_never_causes_a_panic() {
             Ok(store) => assert_eq!(count(&store), 70),
             Err(error) => {
                 assert!(error.to_string().contains("store.redb"), "{error}");
+                assert!(error.to_string().contains("restore a backup"), "{error}");
+                assert_eq!(error.kind(), ErrorKind::InvalidData);
                 refusals += 1;
             }
         }
@@ -188,35 +208,18 @@ fn a_damaged_file_never_causes_a_panic() {
 #[test]
 fn compaction_frees_space() {
     let directory = tempfile::tempdir().expect("a temporary directory");
-    let file = directory.path().join("store.redb");
-    let mut store = Store::open_with(&file, 1000).expect("the store opens");
-    for number in 0..12_000 {
-        put(
-            &mut store,
-            &format!("key {}", number % 10),
-            "a value of some length",
-        );
+    let mut store = Store::open(directory.path()).expect("the store opens");
+    let mut sizes = Vec::new();
+    for _ in 0..4 {
+        space::put(&mut store, 3000, 1000, 1000);
+        space::compact(&mut store);
+        space::wait_until_freed(&store);
+        sizes.push(space::size(directory.path()));
     }
-    store.save(b"").expect("the store saves");
-    let used = |store: &Store| {
-        let size = store.reader().view().and_then(|view| view.size());
-        size.expect("the size is known").1
-    };
-    let before = used(&store);
-    store.apply(Command::Compact(store.revision()));
-    // Compaction deletes only indexed changes, and the newest layer is never indexed. Write enough
-    // changes to start a new layer.
-    for _ in 0..1000 {
-        put(&mut store, "key 1", "");
-    }
-    store.save(b"").expect("the store saves");
-    let deadline = Instant::now() + Duration::from_secs(60);
-    while used(&store) > before / 4 {
-        assert!(Instant::now() < deadline, "{} of {before}", used(&store));
-        std::thread::sleep(Duration::from_millis(10));
-    }
-    store.commit().expect("the store commits");
-    assert_eq!(count(&store), 10);
+    // New changes reuse the space, and defragmenting returns it.
+    assert!(sizes[3] < sizes[0] * 2, "{sizes:?}");
+    store.reader().defragment().expect("the file shrinks");
+    assert!(space::size(directory.path()) < sizes[0] / 2, "{sizes:?}");
 }
 
 #[test]

@@ -2,8 +2,11 @@
 
 mod command_line;
 mod files;
+#[cfg(target_os = "linux")]
+mod full_disk;
 mod histories;
 mod model;
 mod readers;
 mod rules;
 mod sizes;
+mod space;

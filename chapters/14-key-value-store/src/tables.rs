@@ -1,0 +1,246 @@
+//! The tables in the file.
+//!
+//! Like etcd, the store writes every change once, in the order of revisions, so new values go to
+//! the end of one B-tree. Two smaller B-trees index the changes by key: one holds the newest change
+//! to each key, and the other holds the older changes. So reading the newest state costs the same
+//! however long the history is.
+
+use std::io;
+use std::sync::atomic::Ordering;
+use std::sync::{Arc, OnceLock};
+
+use bytes::Bytes;
+use redb::{
+    Database, ReadOnlyTable, ReadTransaction, ReadableDatabase, ReadableTable, Table,
+    TableDefinition, TableError, WriteTransaction,
+};
+
+use crate::api::{KeyValue, Keys, LeaseId, Revision};
+use crate::file::{File, failed};
+use crate::layer::Place;
+use crate::{record, summary};
+
+// ANCHOR: tables
+/// Every change, in the order of revisions. The only table with values.
+pub(crate) const CHANGES: TableDefinition<Place, &[u8]> = TableDefinition::new("changes");
+/// The last change of each key that exists.
+pub(crate) const CURRENT: TableDefinition<&[u8], Place> = TableDefinition::new("current");
+/// All other changes: maps a key and a revision to the change's position within that revision.
+pub(crate) const PAST: TableDefinition<(&[u8], Revision), u32> = TableDefinition::new("past");
+/// Copies of the create revisions, versions and leases in `CHANGES`, packed to fit in the cache.
+pub(crate) const SUMMARIES: TableDefinition<Place, &[u8]> = TableDefinition::new("summaries");
+/// The time to live of each lease.
+pub(crate) const LEASES: TableDefinition<LeaseId, i64> = TableDefinition::new("leases");
+/// The keys that are attached to each lease. An entry may be out of date: a change that is not in
+/// the index yet may have detached the key from the lease.
+pub(crate) const ATTACHED: TableDefinition<(LeaseId, &[u8]), ()> = TableDefinition::new("attached");
+/// Single values, such as the note that the caller passed to the last `Store::save`, and the
+/// store's revision at that time.
+pub(crate) const META: TableDefinition<&str, &[u8]> = TableDefinition::new("meta");
+/// Small application-defined records.
+pub(crate) const EXTRAS: TableDefinition<&str, &[u8]> = TableDefinition::new("extras");
+// ANCHOR_END: tables
+
+/// Identifies the format of the file.
+pub(crate) const FORMAT: &[u8] = b"key-value store 1";
+
+/// Deletes everything, and creates the tables of an empty store. Tables that this version of the
+/// program does not know are deleted too, so that a later version never finds stale data in them.
+pub(crate) fn create_tables(txn: &WriteTransaction) -> io::Result<()> {
+    for table in txn.list_tables().map_err(failed)?.collect::<Vec<_>>() {
+        txn.delete_table(table).map_err(failed)?;
+    }
+    txn.open_table(CHANGES).map_err(failed)?;
+    txn.open_table(CURRENT).map_err(failed)?;
+    txn.open_table(PAST).map_err(failed)?;
+    txn.open_table(LEASES).map_err(failed)?;
+    txn.open_table(ATTACHED).map_err(failed)?;
+    let mut meta = txn.open_table(META).map_err(failed)?;
+    meta.insert("format", FORMAT).map_err(failed)?;
+    txn.open_table(EXTRAS).map_err(failed)?;
+    Ok(())
+}
+
+/// A number from [`META`].
+pub(crate) fn number(
+    meta: &impl ReadableTable<&'static str, &'static [u8]>,
+    name: &str,
+) -> io::Result<Option<Revision>> {
+    let Some(bytes) = meta.get(name).map_err(failed)? else {
+        return Ok(None);
+    };
+    let bytes = bytes.value().try_into().map_err(|_| record::damaged())?;
+    Ok(Some(Revision::from_le_bytes(bytes)))
+}
+
+/// Writes a number to [`META`].
+pub(crate) fn put_number(
+    meta: &mut Table<&'static str, &'static [u8]>,
+    name: &str,
+    number: Revision,
+) -> io::Result<()> {
+    let inserted = meta.insert(name, &number.to_le_bytes()[..]);
+    inserted.map(|_| ()).map_err(failed)
+}
+
+/// A read-only view of the file as of one transaction. Later transactions do not affect the view,
+/// but the database cannot reuse the pages that they free. So nothing may keep a view for long.
+pub(crate) struct Saved {
+    /// Unset while the file is being defragmented, and `None` if that has left it unusable.
+    tables: OnceLock<Option<Tables>>,
+    pub(crate) file: Arc<File>,
+    /// All changes up to this revision are in the index.
+    pub(crate) indexed: Revision,
+    /// The changes that a compaction at this revision discards have been deleted.
+    pub(crate) cleaned: Revision,
+    /// The total size of the keys and values that are still in the file, in bytes. Only changes up
+    /// to the revision `indexed` count.
+    pub(crate) bytes: u64,
+}
+
+/// The tables of a read transaction.
+pub(crate) struct Tables {
+    /// No change after this revision is in the index. The changes between [`Saved::indexed`] and
+    /// this revision may be only partly indexed, because the index is written in steps.
+    reached: Revision,
+    pub(crate) changes: ReadOnlyTable<Place, &'static [u8]>,
+    current: ReadOnlyTable<&'static [u8], Place>,
+    past: ReadOnlyTable<(&'static [u8], Revision), u32>,
+    /// `None` until the first summaries are written.
+    summaries: Option<ReadOnlyTable<Place, &'static [u8]>>,
+    /// Dropped last, when the transaction has ended.
+    _pin: Arc<u64>,
+}
+
+impl Saved {
+    pub(crate) fn read(file: &Arc<File>) -> io::Result<Saved> {
+        file.with_database(|database| {
+            let txn = database.begin_read().map_err(failed)?;
+            let meta = txn.open_table(META).map_err(failed)?;
+            Ok(Saved {
+                tables: Some(Tables::read(&txn, file)?).into(),
+                file: file.clone(),
+                indexed: number(&meta, "indexed")?.unwrap_or(1),
+                cleaned: number(&meta, "cleaned")?.unwrap_or(0),
+                bytes: number(&meta, "bytes")?.unwrap_or(0).unsigned_abs(),
+            })
+        })
+    }
+
+    /// Returns a view of the same contents that has no transaction yet. Its reads wait until
+    /// [`resume`](Saved::resume) is called.
+    pub(crate) fn pending(&self) -> Saved {
+        Saved {
+            tables: OnceLock::new(),
+            file: self.file.clone(),
+            ..*self
+        }
+    }
+
+    pub(crate) fn is_pending(&self) -> bool {
+        self.tables.get().is_none()
+    }
+
+    pub(crate) fn resume(&self, database: Option<&Database>) {
+        let txn = database.and_then(|database| database.begin_read().ok());
+        let tables = txn.and_then(|txn| Tables::read(&txn, &self.file).ok());
+        let _ = self.tables.set(tables);
+    }
+
+    pub(crate) fn tables(&self) -> io::Result<&Tables> {
+        self.tables.wait().as_ref().ok_or_else(record::damaged)
+    }
+}
+
+impl Tables {
+    fn read(txn: &ReadTransaction, file: &File) -> io::Result<Tables> {
+        let meta = txn.open_table(META).map_err(failed)?;
+        Ok(Tables {
+            reached: number(&meta, "reached")?.unwrap_or(1),
+            changes: txn.open_table(CHANGES).map_err(failed)?,
+            current: txn.open_table(CURRENT).map_err(failed)?,
+            past: txn.open_table(PAST).map_err(failed)?,
+            summaries: match txn.open_table(SUMMARIES) {
+                Err(TableError::TableDoesNotExist(_)) => None,
+                table => Some(table.map_err(failed)?),
+            },
+            _pin: file.readers.add(file.bytes_cleaned.load(Ordering::Relaxed)),
+        })
+    }
+
+    /// Reads the state of a key after a change. Returns `None` after a deletion.
+    pub(crate) fn load(&self, place: Place) -> io::Result<Option<KeyValue>> {
+        let bytes = self.changes.get(place).map_err(failed)?;
+        let bytes = bytes.ok_or_else(record::damaged)?;
+        Ok(record::decode(bytes.value(), place.0)?.1)
+    }
+
+    /// Reads the state of a key after a change, without its value. Returns `None` if the change has
+    /// no [`summary`].
+    pub(crate) fn summary(&self, key: &Bytes, place: Place) -> io::Result<Option<KeyValue>> {
+        let table = self.summaries.as_ref();
+        table.map_or(Ok(None), |table| summary::find(table, key, place))
+    }
+
+    /// Finds the last change to a key up to the revision `at`. That change may be a deletion.
+    pub(crate) fn find(&self, key: &[u8], at: Revision) -> io::Result<Option<Place>> {
+        if let Some(place) = self.current.get(key).map_err(failed)?
+            && place.value().0 <= at
+        {
+            return Ok(Some(place.value()));
+        }
+        if at >= self.reached {
+            return Ok(None);
+        }
+        let range = (key, Revision::MIN)..=(key, at);
+        let mut range = self.past.range(range).map_err(failed)?;
+        let Some(last) = range.next_back() else {
+            return Ok(None);
+        };
+        let (key, position) = last.map_err(failed)?;
+        Ok(Some((key.value().1, position.value())))
+    }
+
+    /// Calls `each` for every key that is in the range and exists at the revision `at`.
+    pub(crate) fn scan(
+        &self,
+        keys: &Keys,
+        at: Revision,
+        mut each: impl FnMut(&[u8], Place) -> io::Result<()>,
+    ) -> io::Result<()> {
+        if at >= self.reached {
+            for entry in self.current.range(keys.bounds()).map_err(failed)? {
+                let (key, place) = entry.map_err(failed)?;
+                each(key.value(), place.value())?;
+            }
+            return Ok(());
+        }
+        // Skip from key to key, so that the cost does not depend on how many versions each key has.
+        let mut from = keys.key.to_vec();
+        while let Some(key) = self.next_key(&from, keys)? {
+            if let Some(place) = self.find(&key, at)?
+                && self.load(place)?.is_some()
+            {
+                each(&key, place)?;
+            }
+            from = key;
+            from.push(0);
+        }
+        Ok(())
+    }
+
+    /// Finds the first key at or after `from` that exists or has existed.
+    fn next_key(&self, from: &[u8], keys: &Keys) -> io::Result<Option<Vec<u8>>> {
+        let mut current = self.current.range(from..).map_err(failed)?;
+        let current = current.next().transpose().map_err(failed)?;
+        let current = current.map(|(key, _)| key.value().to_vec());
+        let mut past = self.past.range((from, Revision::MIN)..).map_err(failed)?;
+        let past = past.next().transpose().map_err(failed)?;
+        let past = past.map(|(key, _)| key.value().0.to_vec());
+        let next = match (current, past) {
+            (Some(current), Some(past)) => Some(current.min(past)),
+            (current, past) => current.or(past),
+        };
+        Ok(next.filter(|key| keys.contains(key)))
+    }
+}

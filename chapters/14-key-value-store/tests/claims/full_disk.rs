@@ -1,0 +1,34 @@
+//! The store on a real file system that has no space left.
+
+#[allow(dead_code)]
+#[path = "../../../17-running-it-for-others/tests/claims/small_disk.rs"]
+mod small_disk;
+
+use std::io::ErrorKind;
+
+use ch14_key_value_store::Store;
+
+use self::small_disk::SmallDisk;
+use crate::space::{hash, image, put};
+
+#[test]
+fn a_snapshot_that_does_not_fit_leaves_the_old_state_and_no_file() {
+    let sandbox = tempfile::tempdir().expect("a temporary directory");
+    let directory = sandbox.path().join("disk");
+    let Some(disk) = SmallDisk::new(&directory, 4) else {
+        return;
+    };
+    let mut large = Store::in_memory();
+    put(&mut large, 60, 60, 100_000);
+    let mut store = Store::open(&directory).expect("the store opens");
+    put(&mut store, 10, 10, 10);
+    store.save(b"old").expect("the store saves");
+    let (expected, free) = (hash(&store), disk.free());
+    let full = store.restore_over(&mut &image(&large)[..]);
+    let full = full.expect_err("the snapshot is too large");
+    assert_eq!(full.kind(), ErrorKind::StorageFull, "{full}");
+    assert!(disk.free() + 100_000 > free);
+    let store = Store::open(&directory).expect("the store opens");
+    assert_eq!(store.note().as_deref(), Some(&b"old"[..]));
+    assert_eq!(hash(&store), expected);
+}
