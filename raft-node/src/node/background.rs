@@ -8,7 +8,9 @@ use raft_kernel::NodeId;
 use tokio::sync::mpsc::Receiver;
 use tokio::time::{sleep, timeout};
 
+use super::compare::check_twin;
 use super::membership::{Control, Membership, SharedState};
+use super::start::StartError;
 use crate::transport::{
     Arrival, Host, Inbox, JoinAnswer, JoinRequest, Local, Question, Reply, Transport, ask, open,
 };
@@ -19,29 +21,36 @@ pub(super) const UNHEARD_TICKS: u32 = 50;
 
 /// Keeps trying each of the given addresses until a member answers, and then asks that member for
 /// the addresses of the others. This is needed because all members may have moved since the log was
-/// written.
+/// written. After the first round, it tries only while there is no leader.
 pub(super) async fn find_members<T: Transport>(
     transport: T,
     local: Arc<Local>,
     inbox: Inbox,
+    mut membership: Membership,
     mut addresses: Vec<String>,
 ) {
+    addresses.retain(|address| *address != local.member.address);
     while !addresses.is_empty() {
         let mut silent = Vec::new();
         for address in addresses {
             let hello = local.hello_to_any();
-            let met = open(&transport, &address, &hello).await;
-            let others = ask(&transport, &address, &hello, &Question::Addresses).await;
-            match (met, others) {
-                (Ok(met), Ok(Reply::Addresses(others))) => {
-                    // Sending fails only when the node has stopped.
-                    let _ = inbox.put(Arrival::Hello(met.id, met.member), 0).await;
+            let met = match open(&transport, &address, &hello).await {
+                Ok(met) => Arrival::Hello(met.id, met.member),
+                Err(why) => {
+                    tracing::debug!("no member at {address}: {why}");
+                    silent.push(address);
+                    continue;
+                }
+            };
+            // Sending fails only when the node has stopped.
+            let _ = inbox.put(met, 0).await;
+            match ask(&transport, &address, &hello, &Question::Addresses).await {
+                Ok(Reply::Addresses(others)) => {
                     for (id, address) in others {
                         let _ = inbox.put(Arrival::PeerAddress(id, address), 0).await;
                     }
                     continue;
                 }
-                (Err(why), _) => tracing::debug!("no member at {address}: {why}"),
                 _ => tracing::debug!("got no addresses from the member at {address}"),
             }
             silent.push(address);
@@ -49,6 +58,7 @@ pub(super) async fn find_members<T: Transport>(
         addresses = silent;
         if !addresses.is_empty() {
             sleep(Duration::from_secs(1)).await;
+            let _ = membership.shared.wait_for(|now| now.leader.is_none()).await;
         }
     }
 }
@@ -108,7 +118,7 @@ pub(super) async fn become_voter(
 
 /// Stops the node if it was removed from the cluster. The other members send no more entries to a
 /// removed node, so the node may never see its own removal in the log. It has to ask them whether
-/// it is still a member.
+/// it is still a member. Their answers also show whether a copy of this node has taken its place.
 pub(super) async fn notice_removal<T: Transport>(
     transport: T,
     membership: Membership,
@@ -128,19 +138,33 @@ pub(super) async fn notice_removal<T: Transport>(
         member: local.member.clone(),
     });
     let mut shared = membership.shared.clone();
+    let mut has_warned = false;
     while shared.wait_for(|shared| !is_heard(shared)).await.is_ok() {
         if timeout(patience, shared.wait_for(is_heard)).await.is_ok() {
+            has_warned = false;
             continue;
         }
         // Ask the leader first: if it confirms the membership, no other node needs to be asked.
         let leader = shared.borrow().leader;
         let mut addresses = membership.addresses().await;
         addresses.sort_by_key(|(id, _)| leader != Some(*id));
+        let is_alone = !addresses.is_empty() && membership.reachable().await.len() == 1;
+        if is_alone && !std::mem::replace(&mut has_warned, true) {
+            let tried: Vec<&str> = addresses.iter().map(|(_, address)| &**address).collect();
+            tracing::warn!(
+                "no other member answers, at {}. If the members have moved, list their new \
+                 addresses in this node's options, or in peers.txt in its directory",
+                tried.join(", ")
+            );
+        }
         for (id, address) in addresses {
-            if id == local.id {
-                continue;
-            }
             let answer = ask(&transport, &address, &hello, &request).await;
+            if let Some(twin) = answer.as_ref().err().and_then(|why| why.twin())
+                && let Err(StartError(why)) = check_twin(&transport, &local, twin).await
+            {
+                let _ = membership.control.send(Control::Fail(why)).await;
+                return;
+            }
             if let Ok(Reply::Join(JoinAnswer::Refused(_))) = answer {
                 let _ = membership.control.send(Control::Removed).await;
                 return;

@@ -22,6 +22,7 @@ pub struct Builder<M, T = Tcp, S = Files> {
     pub(super) id: Option<NodeId>,
     pub(super) join: Vec<String>,
     pub(super) bootstrap_with: Vec<String>,
+    pub(super) peers: Vec<String>,
     pub(super) replace: Option<NodeId>,
     pub(super) asks_for_vote: bool,
     pub(super) tick: Duration,
@@ -43,6 +44,7 @@ impl<M: Machine> Builder<M> {
             id: None,
             join: Vec::new(),
             bootstrap_with: Vec::new(),
+            peers: Vec::new(),
             replace: None,
             asks_for_vote: true,
             tick: Duration::from_millis(100),
@@ -95,6 +97,7 @@ impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
             id: self.id,
             join: self.join,
             bootstrap_with: self.bootstrap_with,
+            peers: self.peers,
             replace: self.replace,
             asks_for_vote: self.asks_for_vote,
             tick: self.tick,
@@ -119,23 +122,54 @@ impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
         self
     }
 
-    /// Joins the cluster through the member at this address. Can be called for several members,
-    /// which are tried in turn. If this method is never called, a new node bootstraps a cluster. A
-    /// node that is already a member needs this setting only if all other members have moved.
-    /// The node then asks the given member where the others are.
+    /// Joins the cluster through the member at this address. Can be called for several members. A
+    /// node with only this setting never creates a cluster: it waits for one. A new node without it
+    /// creates one. To give all nodes the same settings, use
+    /// [`bootstrap_with`](Builder::bootstrap_with).
+    ///
+    /// If a member that does not answer has the same address as the new node, the new node
+    /// [replaces](Builder::replace) it, unless the node [stays a learner](Builder::stay_learner).
+    ///
+    /// For a node that is already a member, the address is a [`peer`](Builder::peer).
     pub fn join(mut self, address: impl Into<String>) -> Self {
         self.join.push(address.into());
         self
     }
 
-    /// Adds the address of another initial member of the cluster that this node bootstraps. Can be
-    /// called for several nodes. Before it bootstraps, this node waits until a majority of the
-    /// initial members, including itself, has started. If another initial member already belongs to
-    /// a cluster, this node was probably a member of that cluster and has lost its directory. This
-    /// node then refuses to start, to avoid creating a second cluster.
+    /// Adds the address of an initial member. Give every node the same list, with or without its own
+    /// address, and leave the [`id`](Builder::id) to the cluster. Once any majority of the listed
+    /// nodes has started, they agree on one node that creates the cluster, and the others join it,
+    /// also those that start later. If some are missing, the majority first waits 30 ticks for them.
+    /// It is also fine to give the list to one node only, and let the others [`join`](Builder::join)
+    /// that node.
+    ///
+    /// If the cluster already has a member at a new node's address, the node has probably lost its
+    /// directory. It then refuses to start, unless `join` was called too.
+    ///
+    /// For a node that is already a member, the address is a [`peer`](Builder::peer).
     pub fn bootstrap_with(mut self, address: impl Into<String>) -> Self {
         self.bootstrap_with.push(address.into());
         self
+    }
+
+    /// Adds an address at which a member of this node's cluster is expected. It is not used to
+    /// create or to join a cluster.
+    ///
+    /// A member asks its peers where the others are, which is needed if all of them have moved. It
+    /// also refuses to start, or stops, if half of the listed nodes belong to other clusters. If its
+    /// own cluster has no majority of the listed nodes, for example because it was just restored
+    /// from a backup, one peer in another cluster is enough.
+    pub fn peer(mut self, address: impl Into<String>) -> Self {
+        self.peers.push(address.into());
+        self
+    }
+
+    /// All addresses at which the settings expect members.
+    pub(super) fn listed(&self) -> Vec<String> {
+        let mut listed = [&self.join[..], &self.bootstrap_with, &self.peers].concat();
+        listed.sort_unstable();
+        listed.dedup();
+        listed
     }
 
     /// Replaces a lost member: that member is removed in the same configuration change that makes

@@ -75,6 +75,10 @@ pub(super) struct Channels<M: Machine, R> {
 enum End {
     /// A stop was requested, or all handles were dropped.
     Wanted,
+    /// The node has left its cluster.
+    Left,
+    /// Another node has removed this one from the cluster.
+    Removed,
     Failed(String),
 }
 
@@ -98,8 +102,15 @@ where
         mut self,
         mut channels: Channels<M, N::Reader>,
     ) -> Channels<M, N::Reader> {
-        let why = match self.process_events(&mut channels).await {
+        let end = self.process_events(&mut channels).await;
+        let is_removed = matches!(end, End::Left | End::Removed);
+        let why = match end {
             End::Wanted => "a stop was requested".to_owned(),
+            End::Left => REMOVED.to_owned(),
+            End::Removed => {
+                tracing::error!("stopping the node: {REMOVED}");
+                REMOVED.to_owned()
+            }
             End::Failed(why) => {
                 tracing::error!("stopping the node: {why}");
                 why
@@ -113,7 +124,8 @@ where
             read.end(Err(error));
         }
         self.leadership.send_modify(|now| now.leader = None);
-        self.shared.send_modify(|shared| shared.stopped = Some(why));
+        self.shared
+            .send_modify(|shared| (shared.stopped, shared.is_removed) = (Some(why), is_removed));
         channels
     }
 
@@ -203,8 +215,13 @@ where
             Control::Addresses(answer) => {
                 let _ = answer.send(self.links.all_addresses());
             }
+            Control::ConnectedAt(id, answer) => {
+                let _ = answer.send(self.links.connected_at(id));
+            }
             Control::Stop => return Err(End::Wanted),
-            Control::Removed => return Err(End::Failed(REMOVED.to_owned())),
+            Control::Left => return Err(End::Left),
+            Control::Removed => return Err(End::Removed),
+            Control::Fail(why) => return Err(End::Failed(why)),
         }
         Ok(())
     }
@@ -237,7 +254,13 @@ where
                 match self.core.step(message)? {
                     None => {}
                     Some(lost @ EngineError::LostEntries { .. }) => {
-                        tracing::error!("this node lost entries that it had acknowledged: {lost}");
+                        // The node may have forgotten votes too. And as long as it runs, it looks
+                        // alive, so nobody replaces it.
+                        return Err(End::Failed(format!(
+                            "{lost}. Its directory is probably an old copy, and must not be used \
+                             again. Start the node with an empty directory, so that it joins as a \
+                             new member"
+                        )));
                     }
                     Some(refused) => {
                         tracing::debug!("rejected a message from node {from}: {refused}");
@@ -252,7 +275,7 @@ where
                     incarnation: 0,
                 };
                 if member.has_address() {
-                    self.links.heard_from(id, member.address);
+                    self.links.heard_of(id, member.address);
                 }
             }
             Arrival::Hello(id, member) => {

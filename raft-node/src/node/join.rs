@@ -1,200 +1,316 @@
-//! Initializes a new node.
+//! Initializes a new node: it joins the cluster of its peers, or founds one with them.
 
 use std::collections::BTreeMap;
-use std::convert::Infallible;
 use std::time::Duration;
 
 use raft_kernel::NodeId;
-use tokio::task::JoinSet;
-use tokio::time::sleep;
+use tokio::sync::{mpsc, watch};
+use tokio::time::{Instant, sleep};
 
 use super::builder::Builder;
-use super::start::{StartError, failed};
+use super::founding::Consent;
+use super::start::{StartError, failed, random};
 use super::stores::Stores;
 use crate::machine::Machine;
 use crate::replica::Member;
-use crate::store::{Identity, Stable, StableStore};
+use crate::store::{Identity, Stable};
 use crate::transport::{
-    Hello, JoinAnswer, JoinRequest, NoConnection, Question, Reply, Transport, Versions,
-    answer_without_cluster, ask, open,
+    ConsentRequest, Hello, JoinAnswer, JoinRequest, NoConnection, Peer, Phase, Question, Reply,
+    Survey, Transport, ask, survey,
 };
 
-/// The delay before asking the other nodes again.
-const ASK_AGAIN: Duration = Duration::from_millis(500);
+/// The shortest and the longest pause before asking the other nodes again, in milliseconds.
+const PAUSE: (u64, u64) = (100, 500);
 
-/// The maximum number of incoming connections that a node without a cluster handles at once.
-const ANSWERING: usize = 64;
+/// How long a majority waits for the remaining initial members before it founds a cluster. One of
+/// them may be about to start with the data of a restored backup.
+const GRACE_TICKS: u32 = 30;
+
+/// The addresses of the members of a cluster.
+type Contacts = Vec<(NodeId, String)>;
+
+/// What a new node remembers from one round of questions to the next.
+#[derive(Default)]
+struct Progress {
+    /// Whether a peer has belonged to a cluster. Founding is then out of the question, even if that
+    /// peer stops answering.
+    has_seen_cluster: bool,
+    /// Since when a majority of the initial members has been waiting.
+    has_majority_since: Option<Instant>,
+    /// The last warning about each address, and about founding under the empty address.
+    reported: BTreeMap<String, String>,
+}
+
+impl Progress {
+    /// Logs a warning, unless it repeats the previous one about `address`.
+    fn warn(&mut self, address: &str, warning: String) {
+        if self.reported.get(address) != Some(&warning) {
+            tracing::warn!("{warning}");
+            self.reported.insert(address.to_owned(), warning);
+        }
+    }
+
+    fn cannot_join(&mut self, address: &str, why: &str) {
+        self.warn(
+            address,
+            format!("cannot join through {address}, retrying: {why}"),
+        );
+    }
+}
 
 impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
-    /// Initializes a new node: it bootstraps a cluster, or joins one.
+    /// Makes a new node a member of a cluster. `begun` is what an interrupted start has saved.
     pub(super) async fn begin(
         &self,
-        stable: &mut S::Stable,
-        contacts: &mut BTreeMap<NodeId, String>,
+        (stable, begun): (&mut S::Stable, Option<Stable>),
         member: &Member,
-    ) -> Result<Stable, StartError> {
-        let incarnation = member.incarnation;
-        let mut saved = Stable {
-            identity: Identity {
-                cluster: 0,
-                node: 0,
-                incarnation,
-            },
-            term: 0,
-            vote: None,
+        (phase, requests): (&watch::Sender<Phase>, mpsc::Receiver<ConsentRequest>),
+    ) -> Result<(Stable, Contacts), StartError> {
+        let was_joining = begun.is_some_and(|begun| begun.identity.node == 0);
+        let vote = begun.and_then(|begun| begun.vote);
+        if (was_joining || vote.is_some()) && self.join.is_empty() && self.bootstrap_with.is_empty()
+        {
+            return Err(failed(format!(
+                "the node in {} was joining a cluster: name a member to join, or delete the \
+                 directory",
+                self.directory.display()
+            )));
+        }
+        // Save the incarnation first, so that a node that crashes repeats its requests with the
+        // same one. The node id 0 shows that the node may already have been added to a cluster.
+        let is_joining = was_joining || !self.join.is_empty();
+        let identity = Identity {
+            cluster: 0,
+            node: if is_joining { 0 } else { self.id.unwrap_or(1) },
+            incarnation: member.incarnation,
         };
-        if self.join.is_empty() {
-            // Save the node id without a cluster id. After a crash, this combination shows that the
-            // node was bootstrapping a cluster: a node that was joining one would have neither id.
-            saved.identity.node = self.id.unwrap_or(1);
-            stable.save(&saved).map_err(failed)?;
-            self.check_others(member).await?;
-            // Use this node's incarnation as the cluster id. At each start, the node can then tell
-            // that it founded the cluster, because the two values are equal.
-            saved.identity.cluster = incarnation;
-            stable.save(&saved).map_err(failed)?;
-            return Ok(saved);
-        }
-        // Save the incarnation before asking to join. If the node crashes before it has stored the
-        // answer, it repeats the request with the same incarnation.
-        stable.save(&saved).map_err(failed)?;
-        let joined = self.ask_for_place(member.clone()).await?;
-        (saved.identity.cluster, saved.identity.node) = (joined.0, joined.1);
-        contacts.extend(joined.2);
-        stable.save(&saved).map_err(failed)?;
-        Ok(saved)
+        let saved = Stable {
+            identity,
+            term: 0,
+            vote,
+        };
+        let consent = Consent::new(stable, saved, phase)?;
+        let (identity, contacts) = tokio::select! {
+            found = self.find_cluster(&consent, member) => found?,
+            error = consent.answer(requests) => return Err(error),
+        };
+        Ok((consent.finish(identity)?, contacts))
     }
 
-    /// Waits until a majority of the initial members, including this node, have said that they
-    /// belong to no cluster. This proves that the initial members do not already form a working
-    /// cluster. Fails if any of them reports that it belongs to a cluster.
-    ///
-    /// A node that does not answer is not counted: it may belong to a cluster, or may still be
-    /// starting.
-    async fn check_others(&self, member: &Member) -> Result<(), StartError> {
-        let mut reported = Vec::new();
-        loop {
-            let silent = self.ask_others(member).await?;
-            if 2 * silent.len() <= self.bootstrap_with.len() {
-                return Ok(());
-            }
-            if silent != reported {
-                tracing::warn!(
-                    "waiting for {}: the cluster is created once a majority of its initial members \
-                     has started",
-                    silent.join(", ")
-                );
-            }
-            reported = silent;
-            sleep(ASK_AGAIN).await;
-        }
-    }
-
-    /// Asks the other initial members whether they already belong to a cluster. Returns the
-    /// addresses of those that do not answer.
-    async fn ask_others(&self, member: &Member) -> Result<Vec<String>, StartError> {
-        let mut asking = JoinSet::new();
-        for address in &self.bootstrap_with {
-            let (transport, address) = (self.transport.clone(), address.clone());
-            let hello = hello_without_cluster(member, self.versions);
-            asking.spawn(async move {
-                let opened = open(&transport, &address, &hello).await;
-                (address, opened.map(|opened| opened.id))
-            });
-        }
-        let mut silent = Vec::new();
-        while let Some(asked) = asking.join_next().await {
-            let (address, id) = asked.map_err(failed)?;
-            match id {
-                Ok(0) => {}
-                Ok(_) => {
-                    return Err(StartError(format!(
-                        "the node at {address} already belongs to a cluster. If this node has lost \
-                         its directory, it must join that cluster as a new member"
-                    )));
-                }
-                Err(NoConnection::Refused(why)) => {
-                    return Err(StartError(format!(
-                        "cannot ask the node at {address} whether it belongs to a cluster: {why}"
-                    )));
-                }
-                Err(NoConnection::Later(why)) => {
-                    tracing::debug!("{address}: {why}");
-                    silent.push(address);
-                }
-            }
-        }
-        silent.sort_unstable();
-        Ok(silent)
-    }
-
-    async fn ask_for_place(
+    /// Asks the peers again and again, until this node can join a cluster or found one.
+    async fn find_cluster(
         &self,
-        member: Member,
-    ) -> Result<(u64, NodeId, Vec<(NodeId, String)>), StartError> {
-        let hello = hello_without_cluster(&member, self.versions);
+        consent: &Consent<'_, S::Stable>,
+        member: &Member,
+    ) -> Result<(Identity, Contacts), StartError> {
+        let addresses = [&self.join[..], &self.bootstrap_with].concat();
+        let may_found = self.join.is_empty() || !self.bootstrap_with.is_empty();
+        let hello = Hello::without_cluster(member, self.versions);
+        let mut progress = Progress::default();
+        loop {
+            let asking = survey(&self.transport, &addresses, &hello, |_| false);
+            let found = consent.review(asking).await?;
+            let members = members_of_one_cluster(&found)?;
+            progress.has_seen_cluster |= !members.is_empty();
+            for address in &members {
+                match self.join_through(address, consent, member).await? {
+                    Ok(joined) => return Ok(joined),
+                    Err(why) => progress.cannot_join(address, &why),
+                }
+            }
+            if members.is_empty() {
+                check_refusals(&found)?;
+                if !may_found || progress.has_seen_cluster {
+                    report_waiting(&found, &mut progress);
+                } else if self
+                    .try_to_found(&found, consent, member, &mut progress)
+                    .await
+                {
+                    // Use this node's incarnation as the cluster id. At each start, the node can
+                    // then tell that it founded the cluster, because the two values are equal.
+                    let identity = Identity {
+                        cluster: member.incarnation,
+                        node: self.id.unwrap_or(1),
+                        incarnation: member.incarnation,
+                    };
+                    return Ok((identity, Vec::new()));
+                }
+            }
+            sleep(Duration::from_millis(
+                PAUSE.0 + random() % (PAUSE.1 - PAUSE.0),
+            ))
+            .await;
+        }
+    }
+
+    /// Makes one attempt to get the consent of a majority. `found` contains no member of a cluster.
+    async fn try_to_found(
+        &self,
+        found: &Survey,
+        consent: &Consent<'_, S::Stable>,
+        member: &Member,
+        progress: &mut Progress,
+    ) -> bool {
+        // A node of version 1 founds a cluster without asking for consent, if it is the one that the
+        // others join. So it counts as agreeing only if this node is the one that they join.
+        let is_designated = self.join.is_empty() || self.join.contains(&member.address);
+        let (mut voters, mut silent, mut agreed) = (Vec::new(), Vec::new(), 0);
+        for (address, peer) in &found.peers {
+            match peer {
+                Peer::New {
+                    is_founding: Some(_),
+                    ..
+                } => voters.push(address.clone()),
+                Peer::New { .. } if is_designated => agreed += 1,
+                Peer::New { .. } if self.join.contains(address) => {
+                    progress.cannot_join(address, "the node belongs to no cluster yet");
+                    return false;
+                }
+                Peer::Unknown(why) => {
+                    tracing::debug!("{address}: {why}");
+                    silent.push(address.as_str());
+                }
+                _ => silent.push(address),
+            }
+        }
+        let needed = (found.size / 2).saturating_sub(agreed);
+        if voters.len() < needed {
+            progress.has_majority_since = None;
+            let warning = format!(
+                "waiting for {}: the cluster is created once a majority of its initial members \
+                 has started",
+                silent.join(", ")
+            );
+            progress.warn("", warning);
+            return false;
+        }
+        let waited = progress.has_majority_since.get_or_insert_with(Instant::now);
+        let (waited, grace) = (waited.elapsed(), GRACE_TICKS * self.tick);
+        if !silent.is_empty() && waited < grace {
+            return false;
+        }
+        if consent.is_given() && waited >= 2 * grace {
+            let warning = format!(
+                "waiting for the node that was chosen to create the cluster; no answer from [{}]. \
+                 Start that node again. If it is lost for good, delete {} and restart this node",
+                silent.join(", "),
+                self.directory.display()
+            );
+            progress.warn("", warning);
+        }
+        let hello = Hello::without_cluster(member, self.versions);
+        consent
+            .collect(&self.transport, &hello, voters, needed)
+            .await
+    }
+
+    /// Asks the member at `address` to add this node. The inner error is a reason to try again.
+    async fn join_through(
+        &self,
+        address: &str,
+        consent: &Consent<'_, S::Stable>,
+        member: &Member,
+    ) -> Result<Result<(Identity, Contacts), String>, StartError> {
+        let hello = Hello::without_cluster(member, self.versions);
+        if !consent.is_joining() {
+            match ask(&self.transport, address, &hello, &Question::Addresses).await {
+                Ok(Reply::Addresses(known)) if known.iter().any(|it| it.1 == member.address) => {
+                    return Err(StartError(format!(
+                        "the node at {address} already belongs to a cluster, which has a member at \
+                         this node's address. If this node has lost its directory, it must join \
+                         that cluster as a new member"
+                    )));
+                }
+                Ok(_) => consent.set_joining()?,
+                Err(why) => {
+                    return Ok(Err(format!(
+                        "it already belongs to a cluster, but does not list the members ({why}). \
+                         If it runs an older version, tell this node to join it"
+                    )));
+                }
+            }
+        }
         let request = Question::Join(JoinRequest {
             id: self.id,
-            member,
+            member: member.clone(),
         });
-        // Log each reason once.
-        let mut reported = BTreeMap::new();
-        loop {
-            for address in &self.join {
-                let why = match ask(&self.transport, address, &hello, &request).await {
-                    Ok(Reply::Join(JoinAnswer::Joined {
+        Ok(
+            match ask(&self.transport, address, &hello, &request).await {
+                Ok(Reply::Join(JoinAnswer::Joined {
+                    cluster,
+                    id,
+                    members,
+                })) => {
+                    let identity = Identity {
                         cluster,
-                        id,
-                        members,
-                    })) => return Ok((cluster, id, members)),
-                    Ok(Reply::Join(JoinAnswer::Refused(why))) | Err(NoConnection::Refused(why)) => {
-                        return Err(StartError(format!(
-                            "the node at {address} refused the request: {why}"
-                        )));
-                    }
-                    Ok(Reply::Join(JoinAnswer::Later(why))) => why,
-                    Ok(_) => "unexpected reply".to_owned(),
-                    Err(why) => why.to_string(),
-                };
-                if reported.get(address) != Some(&why) {
-                    tracing::warn!("cannot join through {address}, retrying: {why}");
-                    reported.insert(address, why);
+                        node: id,
+                        incarnation: member.incarnation,
+                    };
+                    Ok((identity, members))
                 }
-            }
-            sleep(ASK_AGAIN).await;
+                Ok(Reply::Join(JoinAnswer::Refused(why))) | Err(NoConnection::Refused(why)) => {
+                    return Err(refused(address, &why));
+                }
+                Ok(Reply::Join(JoinAnswer::Later(why))) => Err(why),
+                Ok(_) => Err("unexpected reply".to_owned()),
+                Err(why) => Err(why.to_string()),
+            },
+        )
+    }
+}
+
+/// Returns the addresses of the peers that belong to a cluster. Fails if running peers belong to
+/// different clusters. A peer that is still starting may yet refuse to run, so it counts only if no
+/// peer runs.
+fn members_of_one_cluster(found: &Survey) -> Result<Vec<&str>, StartError> {
+    let (mut running, mut starting) = (Vec::new(), Vec::new());
+    for (address, peer) in &found.peers {
+        match peer {
+            Peer::Member {
+                is_starting: true, ..
+            } => starting.push(address.as_str()),
+            Peer::Member { cluster, .. } => running.push((address.as_str(), *cluster)),
+            _ => {}
         }
     }
-}
-
-/// Builds the hello that a node sends before it belongs to a cluster.
-fn hello_without_cluster(member: &Member, versions: Versions) -> Hello {
-    Hello {
-        cluster: None,
-        from: 0,
-        member: member.clone(),
-        to: None,
-        versions,
+    let Some(&(first, one)) = running.first() else {
+        return Ok(starting);
+    };
+    if let Some((second, other)) = running.iter().find(|(_, cluster)| *cluster != one) {
+        return Err(StartError(format!(
+            "the node at {first} belongs to cluster {one:016x}, but the node at {second} belongs to \
+             cluster {other:016x}. Stop the members of the cluster that you do not want, or remove \
+             them from this node's list of peers"
+        )));
     }
+    Ok(running.into_iter().map(|(address, _)| address).collect())
 }
 
-/// Tells connecting nodes that this one belongs to no cluster yet.
-pub(super) async fn answer_joining_nodes<T: Transport>(
-    transport: &T,
-    listener: &mut T::Listener,
-    member: &Member,
-    versions: Versions,
-) -> Infallible {
-    let mut answering = JoinSet::new();
-    loop {
-        while answering.try_join_next().is_some() {}
-        match transport.accept(listener).await {
-            Ok((stream, _)) if answering.len() < ANSWERING => {
-                answering.spawn(answer_without_cluster(stream, member.clone(), versions));
-            }
-            // There are too many connections. Dropping the stream closes the new connection, and
-            // the other node tries again.
-            Ok(_) => {}
-            Err(_) => sleep(Duration::from_millis(100)).await,
+/// Fails if a peer refuses this node permanently.
+fn check_refusals(found: &Survey) -> Result<(), StartError> {
+    found
+        .peers
+        .iter()
+        .try_for_each(|(address, peer)| match peer {
+            Peer::Unknown(NoConnection::Refused(why)) => Err(refused(address, why)),
+            _ => Ok(()),
+        })
+}
+
+fn refused(address: &str, why: &str) -> StartError {
+    StartError(format!("the node at {address} refused the request: {why}"))
+}
+
+/// Says why this node cannot join through any of its peers.
+fn report_waiting(found: &Survey, progress: &mut Progress) {
+    if found.peers.is_empty() {
+        let warning = "cannot join a cluster: this node itself is the only one to join through";
+        progress.warn("", warning.to_owned());
+    }
+    for (address, peer) in &found.peers {
+        match peer {
+            Peer::Unknown(why) => progress.cannot_join(address, &why.to_string()),
+            _ => progress.cannot_join(address, "the node belongs to no cluster yet"),
         }
     }
 }

@@ -40,10 +40,16 @@ pub(super) enum Control {
     Reachable(oneshot::Sender<BTreeSet<NodeId>>),
     /// Return the known addresses of the peers.
     Addresses(oneshot::Sender<Vec<(NodeId, String)>>),
+    /// Return the address that this peer has announced, if there is a connection to it.
+    ConnectedAt(NodeId, oneshot::Sender<Option<String>>),
     /// Stop the node.
     Stop,
-    /// Stop the node, because it is not a member any more.
+    /// Stop the node, because it has left the cluster.
+    Left,
+    /// Stop the node, because another node has removed it.
     Removed,
+    /// Stop the node, because it must not run for this reason.
+    Fail(String),
 }
 
 /// The state that a node publishes whenever it changes.
@@ -56,9 +62,18 @@ pub(super) struct SharedState {
     pub(super) leader: Option<NodeId>,
     /// Why the node has stopped, if it has.
     pub(super) stopped: Option<String>,
+    /// Whether it has stopped because it is no longer a member.
+    pub(super) is_removed: bool,
 }
 
 impl SharedState {
+    /// The members other than `member` that have its address.
+    fn at_address_of(&self, member: &Member) -> Vec<NodeId> {
+        let is_other = |other: &Member| other.address == member.address && other != member;
+        let others = self.members.iter().filter(|(_, other)| is_other(other));
+        others.map(|(id, _)| *id).collect()
+    }
+
     /// Whether a change in progress removes node `id` from the voters. The node must not request
     /// promotion meanwhile, because that could undo its removal.
     pub(super) fn is_leaving(&self, id: NodeId) -> bool {
@@ -164,12 +179,20 @@ impl Membership {
     }
 
     /// Makes a member a voter, and removes `replaced` in the same configuration change.
+    ///
+    /// The change also removes earlier members with the same address that do not answer. The node
+    /// has then lost its directory, and its former self would count as a failed voter forever.
     pub(super) async fn promote(
         &self,
         id: NodeId,
         member: &Member,
         replaced: Option<NodeId>,
     ) -> Result<(), Error> {
+        let mut former = self.shared.borrow().at_address_of(member);
+        if !former.is_empty() {
+            let reachable = self.reachable().await;
+            former.retain(|old| *old < id && !reachable.contains(old) && Some(*old) != replaced);
+        }
         self.propose_until(|shared| {
             if shared.is_leaving(id) || !shared.members.contains_key(&id) {
                 return Err(format!("node {id} was removed"));
@@ -179,7 +202,9 @@ impl Membership {
                 return Ok(None);
             }
             let mut change = change_with_member(Change::AddVoter(id), member);
-            change.changes.extend(replaced.map(Change::Remove));
+            let former = former.iter().filter(|old| shared.members.contains_key(old));
+            let removed = former.copied().chain(replaced);
+            change.changes.extend(removed.map(Change::Remove));
             Ok(Some(change))
         })
         .await
@@ -210,7 +235,8 @@ impl Membership {
         .await
     }
 
-    async fn reachable(&self) -> BTreeSet<NodeId> {
+    /// The connected members, including this node.
+    pub(super) async fn reachable(&self) -> BTreeSet<NodeId> {
         let (answer, reachable) = oneshot::channel();
         let _ = self.control.send(Control::Reachable(answer)).await;
         reachable.await.unwrap_or_default()
@@ -254,6 +280,16 @@ impl Host for Membership {
         known.is_some_and(|known| known.incarnation != incarnation)
     }
 
+    async fn runs_elsewhere(&self, id: NodeId, address: &str) -> Option<String> {
+        let known = self.shared.borrow().members.get(&id).cloned();
+        if known.is_some_and(|known| known.address == address) {
+            return None;
+        }
+        let (answer, connected) = oneshot::channel();
+        let _ = self.control.send(Control::ConnectedAt(id, answer)).await;
+        connected.await.ok()?.filter(|first| first != address)
+    }
+
     async fn addresses(&self) -> Vec<(NodeId, String)> {
         let (answer, addresses) = oneshot::channel();
         let _ = self.control.send(Control::Addresses(answer)).await;
@@ -261,6 +297,18 @@ impl Host for Membership {
     }
 
     async fn join(&self, request: JoinRequest) -> JoinAnswer {
+        let others = self.shared.borrow().at_address_of(&request.member);
+        // A member also sends this request, to find out whether it was removed. It names its id.
+        if request.id.is_none() && !others.is_empty() {
+            let reachable = self.reachable().await;
+            if let Some(other) = others.iter().find(|other| reachable.contains(other)) {
+                return JoinAnswer::Later(format!(
+                    "node {other} has the address {}, and is running. Each node needs its own \
+                     address",
+                    request.member.address
+                ));
+            }
+        }
         match self.add(&request).await {
             Ok(id) => {
                 let members = self.shared.borrow().members.clone();

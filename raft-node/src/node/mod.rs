@@ -2,7 +2,9 @@
 
 mod background;
 mod builder;
+mod compare;
 mod driver;
+mod founding;
 mod join;
 mod membership;
 #[cfg(debug_assertions)]
@@ -80,6 +82,7 @@ pub struct Node<M: Machine> {
     inbox: Inbox,
     leave: Arc<dyn Fn(NodeId, String) -> Leaving + Send + Sync>,
     introductions: mpsc::Sender<String>,
+    listed: watch::Sender<Vec<String>>,
     local: Arc<Local>,
     listening: Arc<str>,
     patience: Duration,
@@ -98,6 +101,7 @@ impl<M: Machine> Clone for Node<M> {
             inbox: self.inbox.clone(),
             leave: Arc::clone(&self.leave),
             introductions: self.introductions.clone(),
+            listed: self.listed.clone(),
             local: Arc::clone(&self.local),
             listening: Arc::clone(&self.listening),
             patience: self.patience,
@@ -280,6 +284,12 @@ impl<M: Machine> Node<M> {
         let _ = self.introductions.try_send(address.into());
     }
 
+    /// Replaces the addresses with which this node [compares its cluster](Builder::peer). Use this
+    /// if the list of peers can change while the node runs.
+    pub fn set_peers(&self, addresses: Vec<String>) {
+        self.listed.send_replace(addresses);
+    }
+
     /// Transfers leadership to another voter.
     pub async fn lead(&self, id: NodeId) -> Result<(), Error> {
         let voters = self.membership.shared.borrow().conf_state.voters.clone();
@@ -332,7 +342,7 @@ impl<M: Machine> Node<M> {
         for (_, address) in others {
             match (self.leave)(self.id(), address).await {
                 Ok(()) => {
-                    self.stop().await;
+                    self.end(Control::Left).await;
                     return Ok(());
                 }
                 Err(reason) => why = reason,
@@ -360,9 +370,19 @@ impl<M: Machine> Node<M> {
     /// can be used again.
     pub async fn stop(&self) {
         self.hand_over().await;
-        let _ = self.membership.control.send(Control::Stop).await;
+        self.end(Control::Stop).await;
+    }
+
+    async fn end(&self, reason: Control) {
+        let _ = self.membership.control.send(reason).await;
         // The channel closes when the node's last task ends, because that task owns the receiver.
         self.membership.control.closed().await;
+    }
+
+    /// Whether the node has stopped because it has left its cluster or was removed from it. Starting
+    /// it again would not help.
+    pub fn is_removed(&self) -> bool {
+        self.membership.shared.borrow().is_removed
     }
 
     /// Waits until the node stops, and returns the reason.

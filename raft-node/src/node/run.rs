@@ -110,7 +110,8 @@ impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
             receiving: Arc::new(tokio::sync::Mutex::new(())),
         };
         let (introductions, to_contact) = mpsc::channel(16);
-        let helpers = self.spawn_helpers(accepting, listener, to_contact);
+        let listed = watch::Sender::new(self.listed());
+        let helpers = self.spawn_helpers(accepting, listener, (to_contact, listed.subscribe()));
         let channels = Channels {
             arrivals,
             requests: asked,
@@ -126,6 +127,7 @@ impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
         Ok(Node {
             requests,
             introductions,
+            listed,
             leave: leaving(self.transport, Arc::clone(&local)),
             membership,
             leadership: current_leadership,
@@ -145,8 +147,8 @@ impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
         &self,
         accepting: Accepting<Membership, S::Snapshots>,
         listener: T::Listener,
-        to_contact: mpsc::Receiver<String>,
-    ) -> [tokio::task::JoinHandle<()>; 5] {
+        (to_contact, listed): (mpsc::Receiver<String>, watch::Receiver<Vec<String>>),
+    ) -> [tokio::task::JoinHandle<()>; 6] {
         let transport = || self.transport.clone();
         let local = || Arc::clone(&accepting.local);
         let inbox = || accepting.inbox.clone();
@@ -158,8 +160,13 @@ impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
                 transport(),
                 local(),
                 inbox(),
-                self.join.clone(),
+                membership(),
+                self.listed(),
             )),
+            tokio::spawn(
+                self.comparison(&local())
+                    .keep_comparing(membership(), listed),
+            ),
             tokio::spawn(become_voter(membership(), local(), self.replace)),
             tokio::spawn(notice_removal(transport(), membership(), local(), unheard)),
             tokio::spawn(accepting.run(transport(), listener)),
@@ -178,7 +185,7 @@ fn connect<T: Transport>(
     let members = members.map(|(id, member)| (*id, member.address.clone()));
     links.set_members(members.collect());
     for (id, address) in contacts {
-        links.heard_from(id, address);
+        links.heard_of(id, address);
     }
 }
 

@@ -1,15 +1,21 @@
 //! Starts a node: it bootstraps a cluster, joins one, or resumes.
 
+use std::collections::BTreeMap;
 use std::collections::hash_map::RandomState;
+use std::convert::Infallible;
 use std::fmt;
 use std::hash::{BuildHasher, Hasher};
 use std::sync::Arc;
+use std::time::Duration;
 
-use raft_kernel::Error as EngineError;
+use raft_kernel::{Error as EngineError, NodeId};
+use tokio::sync::{mpsc, watch};
+use tokio::task::{JoinSet, spawn_blocking};
+use tokio::time::sleep;
 
 use super::Node;
 use super::builder::Builder;
-use super::join::answer_joining_nodes;
+use super::compare::Comparison;
 use super::run::Opened;
 use super::stores::{OpenStores, Stores};
 use crate::core::{Core, Settings};
@@ -17,8 +23,11 @@ use crate::disk::{Lock, RealDirectory};
 use crate::machine::Machine;
 use crate::replica::Member;
 use crate::store::{PeerStore, Stable, StableStore};
-use crate::transport::{Local, LocalVersions, NO_ADDRESS, Transport};
+use crate::transport::{Local, LocalVersions, NO_ADDRESS, Phase, Starting, Transport};
 use crate::work::{Applying, Recovered, recover};
+
+/// The maximum number of incoming connections that a starting node handles at once.
+const ANSWERING: usize = 64;
 
 /// Why a node failed to start.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -42,8 +51,9 @@ impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
     /// node has caught up.
     ///
     /// # Errors
-    /// Fails if the directory, the address or the stored data cannot be used, or if the cluster
-    /// refuses the node.
+    /// Fails if the directory, the address or the stored data cannot be used, if the cluster
+    /// refuses the node, if its [peers](Builder::peer) belong to another cluster, or if a copy of
+    /// the node is running.
     pub async fn start(self) -> Result<Node<M>, StartError> {
         // Creates missing parent directories too, and makes them durable.
         RealDirectory::open(&self.directory)
@@ -63,46 +73,80 @@ impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
                 address.escape_debug()
             )));
         }
-        let saved = match known {
-            Some(saved) if saved.identity.cluster != 0 => saved,
-            // The node was joining a cluster, and must not bootstrap a second one.
-            Some(begun) if begun.identity.node == 0 && self.join.is_empty() => {
-                return Err(failed(format!(
-                    "the node in {} was joining a cluster: name a member to join, or delete the \
-                     directory",
-                    self.directory.display()
-                )));
-            }
-            begun => {
-                let incarnation = begun.map_or_else(random, |begun| begun.identity.incarnation);
-                let member = self.member(&address, incarnation);
-                tokio::select! {
-                    begun = self.begin(&mut stores.stable, &mut contacts, &member) => begun?,
-                    never = answer_joining_nodes(&self.transport, &mut listener, &member, self.versions) => {
-                        match never {}
-                    }
-                }
-            }
+        let incarnation = known.map_or_else(random, |known| known.identity.incarnation);
+        let member = self.member(&address, incarnation);
+        let resumed = known.filter(|known| known.identity.cluster != 0);
+        let phase = watch::Sender::new(resumed.as_ref().map_or(Phase::New, phase_of));
+        let (requests, asked) = mpsc::channel(ANSWERING);
+        let starting = Starting {
+            member: member.clone(),
+            versions: self.versions,
+            phase: phase.subscribe(),
+            requests,
         };
-        if let Some(id) = self.id
-            && id != saved.identity.node
-        {
-            return Err(StartError(format!(
+        let prepare = async {
+            let saved = if let Some(saved) = resumed {
+                saved
+            } else {
+                let begun = self.begin((&mut stores.stable, known), &member, (&phase, asked));
+                let (saved, members) = begun.await?;
+                phase.send_replace(phase_of(&saved));
+                contacts.extend(members);
+                saved
+            };
+            self.check_id(&saved)?;
+            // The file of a member is up to date, and its disk may be full.
+            if resumed.is_none() || contacts.is_empty() {
+                stores.peers.save(&contacts).map_err(failed)?;
+            }
+            let local = Arc::new(Local {
+                cluster: saved.identity.cluster,
+                id: saved.identity.node,
+                member: member.clone(),
+                versions: LocalVersions::new(self.versions),
+            });
+            let opened = self.open_core((stores, lock), saved, &local).await?;
+            if resumed.is_some() {
+                self.compare(&local, &contacts, &saved).await?;
+            }
+            Ok((opened, local))
+        };
+        let prepared: Result<_, StartError> = tokio::select! {
+            prepared = Box::pin(prepare) => prepared,
+            never = answer_probes(&self.transport, &mut listener, starting) => match never {},
+        };
+        let (opened, local) = prepared?;
+        self.run(opened, (local, listener, listening), contacts)
+    }
+
+    fn check_id(&self, saved: &Stable) -> Result<(), StartError> {
+        match self.id {
+            Some(id) if id != saved.identity.node => Err(StartError(format!(
                 "{} holds node {}, not node {id}; each node needs its own directory",
                 self.directory.display(),
                 saved.identity.node
-            )));
+            ))),
+            _ => Ok(()),
         }
-        stores.peers.save(&contacts).map_err(failed)?;
-        let member = self.member(&address, saved.identity.incarnation);
-        let local = Arc::new(Local {
-            cluster: saved.identity.cluster,
-            id: saved.identity.node,
-            member,
-            versions: LocalVersions::new(self.versions),
-        });
-        let opened = self.open_core(stores, saved, &local)?;
-        self.run((opened, lock), (local, listener, listening), contacts)
+    }
+
+    async fn compare(
+        &self,
+        local: &Arc<Local>,
+        contacts: &BTreeMap<NodeId, String>,
+        saved: &Stable,
+    ) -> Result<(), StartError> {
+        let (comparison, listed) = (self.comparison(local), self.listed());
+        comparison.before_start(&listed, contacts, saved).await
+    }
+
+    pub(super) fn comparison(&self, local: &Arc<Local>) -> Comparison<T> {
+        Comparison {
+            transport: self.transport.clone(),
+            local: Arc::clone(local),
+            directory: self.directory.clone(),
+            tick: self.tick,
+        }
     }
 
     /// Starts listening. If the configured port is 0 (any free port), tries the port of the
@@ -133,23 +177,27 @@ impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
     }
 
     /// Recovers the state from the stores, and creates the core and the state machine from it.
-    fn open_core(
+    async fn open_core(
         &self,
-        stores: OpenStores<S>,
+        (stores, lock): (OpenStores<S>, Lock),
         saved: Stable,
         local: &Local,
-    ) -> Result<Opened<M, S>, StartError> {
+    ) -> Result<(Opened<M, S>, Lock), StartError> {
         let OpenStores {
             log,
             stable,
             snapshots,
             peers,
         } = stores;
-        let recovered = recover(
-            (log, stable, snapshots.clone()),
-            saved,
-            Some(&self.directory),
-        );
+        // Recovery can take minutes, and the node must answer probes meanwhile. Otherwise, new peers
+        // would found a cluster without it. The thread holds the lock in case this future is dropped.
+        let (stores, directory) = ((log, stable, snapshots.clone()), self.directory.clone());
+        let recovering = spawn_blocking(move || (recover(stores, saved, Some(&directory)), lock));
+        let (recovered, lock) = match recovering.await {
+            Ok(recovered) => recovered,
+            Err(error) if error.is_panic() => std::panic::resume_unwind(error.into_panic()),
+            Err(error) => return Err(failed(error)),
+        };
         let Recovered {
             storing,
             replica,
@@ -173,17 +221,47 @@ impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
         }
         core.lead_if_alone(&applying.members().conf_state)
             .map_err(failed)?;
-        Ok(Opened {
+        let opened = Opened {
             core,
             storing,
             snapshots,
             peers,
             applying,
-        })
+        };
+        Ok((opened, lock))
     }
 }
 
-fn random() -> u64 {
+fn phase_of(saved: &Stable) -> Phase {
+    Phase::Member {
+        cluster: saved.identity.cluster,
+        id: saved.identity.node,
+    }
+}
+
+/// Tells connecting nodes how far this one has got with its start.
+async fn answer_probes<T: Transport>(
+    transport: &T,
+    listener: &mut T::Listener,
+    starting: Starting,
+) -> Infallible {
+    let mut answering = JoinSet::new();
+    loop {
+        let accepted = transport.accept(listener).await;
+        while answering.try_join_next().is_some() {}
+        match accepted {
+            Ok((stream, _)) if answering.len() < ANSWERING => {
+                answering.spawn(starting.clone().answer(stream));
+            }
+            // There are too many connections. Dropping the stream closes the new connection, and
+            // the other node tries again.
+            Ok(_) => {}
+            Err(_) => sleep(Duration::from_millis(100)).await,
+        }
+    }
+}
+
+pub(super) fn random() -> u64 {
     // Id 0 is reserved to mean "no id".
     RandomState::new().build_hasher().finish().max(1)
 }

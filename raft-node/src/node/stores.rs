@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use crate::disk::RealDirectory;
+use crate::disk::{Directory, RealDirectory};
 use crate::store::{
     LogStore, PeerFile, PeerStore, SnapshotFiles, SnapshotStore, StableFile, StableStore,
     StoreError,
@@ -62,6 +62,18 @@ impl Stores for Files {
                 "{}: the files of the log are missing. A node that has lost its log must not run \
                  again, because the others rely on its entries. Remove this node from the \
                  cluster and add a new one",
+                directory.path().display()
+            )));
+        }
+        // An import writes its snapshot first and the identity last. Starting here would silently
+        // create an empty node.
+        let is_snapshot = |name: &String| name == "snapshot.tmp" || name.ends_with(".snapshot");
+        let names = directory.names().map_err(StoreError::new)?;
+        if stable.load()?.is_none() && names.iter().any(is_snapshot) {
+            return Err(StoreError::new(format!(
+                "{}: the file `vote` is missing, but there is a snapshot. If a restore or an import \
+                 was interrupted, delete the directory and repeat it. Otherwise, this node has lost \
+                 its vote and must not run again: remove it from the cluster and add a new one",
                 directory.path().display()
             )));
         }

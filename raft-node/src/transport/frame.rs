@@ -37,6 +37,17 @@ pub(crate) struct Hello {
 }
 
 impl Hello {
+    /// The hello of a node that does not speak for a cluster.
+    pub(crate) fn without_cluster(member: &Member, versions: Versions) -> Self {
+        Hello {
+            cluster: None,
+            from: 0,
+            member: member.clone(),
+            to: None,
+            versions,
+        }
+    }
+
     /// Whether the sender supports any cluster version other than 1. If it does not, it uses
     /// [`PLAIN_VERSION`] of the protocol, which every node understands.
     pub(super) fn has_versions(&self) -> bool {
@@ -49,8 +60,8 @@ impl Hello {
 pub(crate) enum HelloAnswer {
     /// The connection is accepted. The fields identify the accepting node.
     Welcome {
-        /// The accepting node's id, or 0 if it belongs to no cluster. In that case, it closes the
-        /// connection after this answer.
+        /// The accepting node's id, or 0 if it belongs to no cluster. In that case,
+        /// [`Reply::Founding`] follows, except that a node of version 1 closes the connection.
         id: NodeId,
         /// Its address and incarnation.
         member: Member,
@@ -84,6 +95,9 @@ pub(crate) enum Question {
     Addresses,
     /// Asks to remove the node with this id.
     Remove(NodeId),
+    /// Asks a node without a cluster to agree that the sender founds one. Answered by
+    /// [`Reply::Consent`].
+    Consent,
 }
 
 /// The answer to a [`Question`].
@@ -101,6 +115,10 @@ pub(crate) enum Reply {
     Join(JoinAnswer),
     /// The answer to [`Question::Remove`], with the reason if it failed.
     Removed(Result<(), String>),
+    /// Follows the welcome of a node without a cluster, and says whether it is collecting consent.
+    Founding(bool),
+    /// The answer to [`Question::Consent`].
+    Consent(bool),
 }
 
 /// A request to join the cluster.

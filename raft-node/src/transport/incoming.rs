@@ -15,6 +15,7 @@ use tokio::time::{sleep, timeout};
 
 use super::frame::{Hello, HelloAnswer, JoinAnswer, JoinRequest, Question, Reply};
 use super::links::{Local, NoConnection, open};
+use super::probe::{already_running, other_cluster};
 use super::stream::{FrameReader, FrameWriter, StreamError};
 use super::{Transport, Versions, snapshots};
 use crate::core::snapshot_in;
@@ -104,6 +105,13 @@ pub(crate) trait Host: Clone + Send + Sync + 'static {
     /// Whether `id` belongs to a member whose incarnation differs from `incarnation`.
     fn is_another(&self, id: NodeId, incarnation: u64) -> bool;
 
+    /// The address at which member `id` still answers, if that is not `address`.
+    fn runs_elsewhere(
+        &self,
+        id: NodeId,
+        address: &str,
+    ) -> impl Future<Output = Option<String>> + Send;
+
     /// Returns the known addresses of the members.
     fn addresses(&self) -> impl Future<Output = Vec<(NodeId, String)>> + Send;
 
@@ -173,7 +181,16 @@ impl<H: Host, N: SnapshotStore> Accepting<H, N> {
             hello => hello?,
         };
         announce_versions(&mut writer, &hello, self.local.versions.get()).await?;
-        let answer = self.check_hello(&hello);
+        let mut answer = self.check_hello(&hello);
+        if hello.cluster.is_some()
+            && matches!(answer, HelloAnswer::Welcome { .. })
+            && let Some(first) = self
+                .host
+                .runs_elsewhere(hello.from, &hello.member.address)
+                .await
+        {
+            answer = HelloAnswer::Refused(already_running(hello.from, &first));
+        }
         writer.send(&answer).await?;
         if !matches!(answer, HelloAnswer::Welcome { .. }) {
             return Ok(());
@@ -189,6 +206,7 @@ impl<H: Host, N: SnapshotStore> Accepting<H, N> {
             let reply = match question {
                 Question::Ping => Reply::Pong,
                 Question::Join(request) => Reply::Join(self.host.join(request).await),
+                Question::Addresses => Reply::Addresses(self.host.addresses().await),
                 _ if !is_member => return Err(StreamError::Unexpected),
                 Question::Raft(message) => {
                     self.check(hello.from, &message)?;
@@ -198,13 +216,12 @@ impl<H: Host, N: SnapshotStore> Accepting<H, N> {
                     self.deliver(Arrival::Message(message), size).await?;
                     continue;
                 }
-                Question::Addresses => Reply::Addresses(self.host.addresses().await),
                 Question::Remove(id) => Reply::Removed(self.host.remove(id).await),
                 Question::Snapshot { message } => {
                     self.check(hello.from, &message)?;
                     return self.receive(message, &mut reader, &mut writer).await;
                 }
-                Question::Piece(_) => return Err(StreamError::Unexpected),
+                Question::Piece(_) | Question::Consent => return Err(StreamError::Unexpected),
             };
             writer.send(&reply).await?;
         }
@@ -214,10 +231,9 @@ impl<H: Host, N: SnapshotStore> Accepting<H, N> {
     fn check_hello(&self, hello: &Hello) -> HelloAnswer {
         let own = self.local.id;
         let refused = match (hello.cluster, hello.to) {
-            (Some(theirs), _) if theirs != self.local.cluster => format!(
-                "node {own} belongs to cluster {:016x}, not to {theirs:016x}",
-                self.local.cluster
-            ),
+            (Some(theirs), _) if theirs != self.local.cluster => {
+                other_cluster(own, self.local.cluster, theirs)
+            }
             (_, Some(to)) if to != own => format!("this is node {own}, not node {to}"),
             (Some(_), _) if hello.from == own => format!("this node already has the id {own}"),
             _ if !hello.member.has_address() => NO_ADDRESS.to_owned(),
@@ -273,7 +289,7 @@ impl<H: Host, N: SnapshotStore> Accepting<H, N> {
 }
 
 /// Tells the sender of `hello` this node's versions, if the sender can read them.
-async fn announce_versions<W: AsyncWrite + Unpin>(
+pub(super) async fn announce_versions<W: AsyncWrite + Unpin>(
     writer: &mut FrameWriter<W>,
     hello: &Hello,
     versions: Versions,
@@ -315,28 +331,6 @@ pub(crate) async fn ask<T: Transport>(
         ))),
         Ok(Err(error)) => Err(NoConnection::Later(error.to_string())),
         Ok(Ok((reply, _))) => Ok(reply),
-    }
-}
-
-/// Handles a connection while this node (`member`) belongs to no cluster. The peer gets an answer
-/// only if it also belongs to no cluster. If the peer is a member of a cluster, the connection is
-/// closed, and the peer retries later.
-pub(crate) async fn answer_without_cluster<S>(stream: S, member: Member, versions: Versions)
-where
-    S: AsyncRead + AsyncWrite + Send + Unpin,
-{
-    let (read, write) = split(stream);
-    let (mut reader, mut writer) = (FrameReader::new(read), FrameWriter::new(write));
-    let answering = async {
-        let hello = reader.hello().await?;
-        announce_versions(&mut writer, &hello, versions).await?;
-        if hello.cluster.is_none() {
-            writer.send(&HelloAnswer::Welcome { id: 0, member }).await?;
-        }
-        Ok::<_, StreamError>(())
-    };
-    if let Ok(Err(error)) = timeout(HELLO_TIME, answering).await {
-        tracing::debug!("cannot answer another node: {error}");
     }
 }
 

@@ -6,12 +6,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
+use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
 use raft_kernel::{Message, NodeId};
 use tokio::io::{ReadHalf, WriteHalf, split};
 use tokio::sync::mpsc::{self, error::TryRecvError};
+use tokio::sync::watch;
 use tokio::time::{Instant, MissedTickBehavior, interval, sleep, timeout};
 
 use super::frame::{Hello, HelloAnswer, Question, Reply};
@@ -60,6 +61,11 @@ impl Local {
         }
     }
 
+    /// The hello for a probe, which the other node does not take as news about this member.
+    pub(crate) fn hello_to_probe(&self) -> Hello {
+        Hello::without_cluster(&self.member, self.versions.get())
+    }
+
     /// The hello for a connection to any member.
     pub(crate) fn hello_to_any(&self) -> Hello {
         Hello {
@@ -83,13 +89,16 @@ pub(crate) struct Links<T> {
     /// updating the log needs a leader, and an election may be impossible until the members find
     /// each other.
     heard: BTreeMap<NodeId, String>,
+    /// The members that have announced their own addresses since this node started.
+    announced: BTreeSet<NodeId>,
     members: BTreeMap<NodeId, String>,
 }
 
 struct Link {
     addresses: Vec<String>,
     queue: mpsc::Sender<Message>,
-    is_connected: Arc<AtomicBool>,
+    /// While there is a connection, the address that the peer has announced on it.
+    connected: watch::Receiver<Option<String>>,
     /// The cluster version that the peer has asked for, or 0 while there is no connection.
     wanted_version: Arc<AtomicU32>,
 }
@@ -102,6 +111,7 @@ impl<T: Transport> Links<T> {
             inbox,
             open: BTreeMap::new(),
             heard: BTreeMap::new(),
+            announced: BTreeSet::new(),
             members: BTreeMap::new(),
         }
     }
@@ -112,8 +122,31 @@ impl<T: Transport> Links<T> {
         self.connect();
     }
 
-    /// Records the address that a member has announced.
+    /// Records the address that a member has announced, unless it still answers at another one.
     pub(crate) fn heard_from(&mut self, id: NodeId, address: String) {
+        if self.announced.len() < MAX_HEARD {
+            self.announced.insert(id);
+        }
+        self.try_address(id, address);
+    }
+
+    /// Records a member's address that comes from a file or from a third node. Such an address may
+    /// be out of date, so it never replaces one that the member itself has announced.
+    pub(crate) fn heard_of(&mut self, id: NodeId, address: String) {
+        if !self.announced.contains(&id) {
+            self.try_address(id, address);
+        }
+    }
+
+    /// The address of a peer according to the peer itself, if there is a connection to it.
+    pub(crate) fn connected_at(&self, id: NodeId) -> Option<String> {
+        self.open.get(&id)?.connected.borrow().clone()
+    }
+
+    fn try_address(&mut self, id: NodeId, address: String) {
+        if self.connected_at(id).is_some_and(|first| first != address) {
+            return;
+        }
         if self.heard.len() < MAX_HEARD || self.heard.contains_key(&id) {
             self.heard.insert(id, address);
             self.connect();
@@ -184,7 +217,7 @@ impl<T: Transport> Links<T> {
 
     /// The connected peers, and this node.
     pub(crate) fn reachable(&self) -> BTreeSet<NodeId> {
-        let connected = |link: &Link| link.is_connected.load(Ordering::Relaxed);
+        let connected = |link: &Link| link.connected.borrow().is_some();
         let links = self.open.iter().filter(|(_, link)| connected(link));
         links.map(|(id, _)| *id).chain([self.local.id]).collect()
     }
@@ -199,7 +232,7 @@ impl Link {
         addresses: Vec<String>,
     ) -> Link {
         let (queue, messages) = mpsc::channel(QUEUE);
-        let is_connected = Arc::new(AtomicBool::new(false));
+        let (report, connected) = watch::channel(None);
         let wanted_version = Arc::new(AtomicU32::new(0));
         let task = Task {
             transport: transport.clone(),
@@ -208,14 +241,14 @@ impl Link {
             id,
             addresses: addresses.clone(),
             messages,
-            is_connected: Arc::clone(&is_connected),
+            connected: report,
             wanted_version: Arc::clone(&wanted_version),
         };
         tokio::spawn(task.run());
         Link {
             addresses,
             queue,
-            is_connected,
+            connected,
             wanted_version,
         }
     }
@@ -229,7 +262,7 @@ struct Task<T> {
     /// The peer's addresses, tried in turn.
     addresses: Vec<String>,
     messages: mpsc::Receiver<Message>,
-    is_connected: Arc<AtomicBool>,
+    connected: watch::Sender<Option<String>>,
     wanted_version: Arc<AtomicU32>,
 }
 
@@ -238,32 +271,38 @@ enum End {
     /// The node no longer needs a connection to this peer.
     NotNeeded,
     Lost(String),
+    /// Another node answers at the address, or the peer does not accept this node.
+    Refused(String),
 }
 
 impl<T: Transport> Task<T> {
     async fn run(mut self) {
         let mut pause = FIRST_PAUSE;
-        let mut last_reported = String::new();
+        let mut reported = BTreeMap::new();
         for address in self.addresses.clone().iter().cycle() {
             let end = match open(&self.transport, address, &self.local.hello(self.id)).await {
                 Ok(Opened {
                     reader,
                     writer,
+                    member,
                     versions,
                     ..
                 }) => {
                     self.wanted_version
                         .store(versions.wanted, Ordering::Relaxed);
                     tracing::debug!("connected to node {} at {address}", self.id);
-                    self.is_connected.store(true, Ordering::Relaxed);
-                    (pause, last_reported) = (FIRST_PAUSE, String::new());
+                    self.connected.send_replace(Some(member.address));
+                    pause = FIRST_PAUSE;
+                    reported.clear();
                     self.exchange(reader, writer).await
                 }
-                Err(refusal) => End::Lost(refusal.to_string()),
+                Err(refusal @ NoConnection::Refused(_)) => End::Refused(refusal.to_string()),
+                Err(NoConnection::Later(why)) => End::Lost(why),
             };
-            self.is_connected.store(false, Ordering::Relaxed);
+            self.connected.send_replace(None);
             self.wanted_version.store(0, Ordering::Relaxed);
-            let End::Lost(why) = end else {
+            let is_refused = matches!(end, End::Refused(_));
+            let (End::Lost(why) | End::Refused(why)) = end else {
                 return;
             };
             // Drop the queued messages, which are outdated by now.
@@ -274,9 +313,13 @@ impl<T: Transport> Task<T> {
                     Err(TryRecvError::Disconnected) => return,
                 }
             }
-            if why != last_reported {
-                tracing::info!("no connection to node {} at {address}: {why}", self.id);
-                last_reported = why;
+            if reported.get(address) != Some(&why) {
+                if is_refused {
+                    tracing::warn!("no connection to node {} at {address}: {why}", self.id);
+                } else {
+                    tracing::info!("no connection to node {} at {address}: {why}", self.id);
+                }
+                reported.insert(address.clone(), why);
             }
             if self
                 .inbox

@@ -2,11 +2,119 @@
 
 use std::time::Duration;
 
-use raft_node::Builder;
-use raft_node::transport::Transport;
+use raft_node::transport::{MemoryTransport, Transport};
+use raft_node::{Builder, Node};
+use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 
-use crate::nodes::Site;
+use crate::nodes::{List, Site, until, within};
+
+const NAMES: [&str; 5] = ["a", "b", "c", "d", "e"];
+
+/// Configures the node `name` with a list of the first `count` names.
+fn listed(site: &Site, name: &str, count: usize) -> Builder<List, MemoryTransport> {
+    let addresses = NAMES[..count].iter().map(|name| format!("{name}:1"));
+    addresses.fold(site.at(name), Builder::bootstrap_with)
+}
+
+async fn start_together(nodes: Vec<Builder<List, MemoryTransport>>) -> Vec<Node<List>> {
+    let starting: JoinSet<_> = nodes.into_iter().map(Builder::start).collect();
+    let started = timeout(Duration::from_secs(60), starting.join_all()).await;
+    let started = started.expect("all nodes start in time").into_iter();
+    started.map(|node| node.expect("the node starts")).collect()
+}
+
+async fn assert_one_cluster(nodes: &[Node<List>]) {
+    for node in nodes {
+        assert_eq!(node.cluster(), nodes[0].cluster());
+    }
+    for node in nodes {
+        let count = nodes.len();
+        until(node, |now| {
+            now.voters.len() == count && now.members.len() == count
+        })
+        .await;
+    }
+    within(Duration::from_secs(30), || {
+        nodes[0].read(|list| list.0.len())
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_same_list_on_all_nodes_makes_one_cluster() {
+    for round in 0..3 {
+        let site = Site::new();
+        let names = &NAMES[..3];
+        let configure = |name: &&str| {
+            let all = names.iter().map(|name| format!("{name}:1"));
+            let others = all.clone().filter(|other| !other.starts_with(name));
+            match round % 3 {
+                0 => others.fold(site.at(name), Builder::bootstrap_with),
+                1 => listed(&site, name, 3),
+                _ => all.fold(listed(&site, name, 3), Builder::join),
+            }
+        };
+        assert_one_cluster(&start_together(names.iter().map(configure).collect()).await).await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn any_majority_founds_the_cluster_and_the_others_join_later() {
+    for (early, late) in [("bc", "a"), ("ac", "b"), ("cde", "ab")] {
+        let (site, count) = (Site::new(), early.len() + late.len());
+        let configure = |names: &str| {
+            let node = |name: char| listed(&site, &name.to_string(), count);
+            names.chars().map(node).collect()
+        };
+        let mut nodes = start_together(configure(early)).await;
+        assert_one_cluster(&nodes).await;
+        nodes.extend(start_together(configure(late)).await);
+        assert_one_cluster(&nodes).await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn half_of_the_listed_nodes_found_no_cluster() {
+    let site = Site::new();
+    // An address that is listed twice counts once.
+    let node = |name| listed(&site, name, 4).bootstrap_with("b:1").start();
+    // Founding would begin after 30 ticks.
+    tokio::select! {
+        started = node("a") => panic!("{:?}", started.err()),
+        started = node("b") => panic!("{:?}", started.err()),
+        () = sleep(Duration::from_secs(2)) => {}
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn starts_that_are_interrupted_again_and_again_make_one_cluster() {
+    for round in 0..2 {
+        let site = Site::new();
+        let keep_starting = async |name: &str, step: u64| {
+            for attempt in 1.. {
+                let time = Duration::from_millis(attempt * (step + round) * 10);
+                match timeout(time, listed(&site, name, 3).start()).await {
+                    Ok(Ok(node)) => return node,
+                    // The interrupted start may still be closing its files.
+                    Ok(Err(why)) if why.to_string().contains("in use") => sleep(time).await,
+                    Ok(Err(why)) => panic!("{why}"),
+                    Err(_) => {}
+                }
+            }
+            unreachable!()
+        };
+        let all = async {
+            tokio::join!(
+                keep_starting("a", 3),
+                keep_starting("b", 5),
+                keep_starting("c", 7)
+            )
+        };
+        let nodes = timeout(Duration::from_secs(90), all).await;
+        assert_one_cluster(&<[_; 3]>::from(nodes.expect("all nodes start"))).await;
+    }
+}
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_node_that_lost_its_directory_does_not_create_a_second_cluster() {

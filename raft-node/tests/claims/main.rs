@@ -3,6 +3,7 @@
 mod beginning;
 mod cluster;
 mod hostile;
+mod identity;
 mod kills;
 mod nodes;
 mod once;

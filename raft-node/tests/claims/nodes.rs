@@ -51,6 +51,11 @@ impl Site {
         self.node_with(name)
     }
 
+    /// Configures a node with the directory `name` and the address `name:1`.
+    pub(crate) fn at(&self, name: &str) -> Builder<List, MemoryTransport> {
+        self.node(name).listen(format!("{name}:1"))
+    }
+
     /// Configures a node with a state machine other than `List`.
     pub(crate) fn node_with<M: Machine>(&self, name: &str) -> Builder<M, MemoryTransport> {
         Node::open(self.directory(name))

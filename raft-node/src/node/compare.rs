@@ -1,0 +1,202 @@
+//! Compares the cluster in a node's directory with the clusters of the peers in its settings.
+//!
+//! The rule: a node does not run if another cluster holds half of the listed nodes. If its own
+//! cluster has no majority of the listed nodes, as after a restore, one listed node in another
+//! cluster is enough. A node compares before it starts, and whenever it is not connected to a
+//! majority of the listed nodes.
+//!
+//! A starting node answers probes before it sends its own. So of two nodes that start together, at
+//! least one sees the other. A running node ignores those that are still starting.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::Duration;
+
+use raft_kernel::NodeId;
+use tokio::sync::watch;
+use tokio::time::sleep;
+
+use super::membership::{Control, Membership};
+use super::start::StartError;
+use crate::store::Stable;
+use crate::transport::{Local, Peer, Survey, Transport, probe, survey};
+
+/// The pause between two comparisons. It is shorter than an election timeout, so a node usually
+/// stops before another cluster that starts later has a leader.
+const PAUSE_TICKS: u32 = 5;
+
+/// The file with the addresses of the running members of another cluster to which this node has
+/// given way. Without it, a node that is restarted automatically would start to serve as soon as
+/// those members were down for a moment.
+const RIVALS: &str = "other-cluster.txt";
+
+/// What a node needs for the comparison.
+pub(super) struct Comparison<T> {
+    pub(super) transport: T,
+    pub(super) local: Arc<Local>,
+    pub(super) directory: PathBuf,
+    pub(super) tick: Duration,
+}
+
+impl<T: Transport> Comparison<T> {
+    /// Fails if a node with the stored addresses `contacts` must not start.
+    pub(super) async fn before_start(
+        &self,
+        listed: &[String],
+        contacts: &BTreeMap<NodeId, String>,
+        saved: &Stable,
+    ) -> Result<(), StartError> {
+        // An imported node that has never run has only a placeholder for its address.
+        let has_run = contacts.len() > 1 || saved.vote.is_some();
+        if let Some(earlier) = contacts.get(&self.local.id).filter(|_| has_run) {
+            check_twin(&self.transport, &self.local, earlier).await?;
+        }
+        let mut rivals = read_rivals(&self.directory);
+        rivals.retain(|address| listed.contains(address));
+        let is_minority = |found: &Survey| !rivals.is_empty() || 2 * contacts.len() <= found.size;
+        let is_own = |peer: &&Peer| matches!(peer, Peer::Member { cluster, .. } if *cluster == self.local.cluster);
+        // Do not wait for silent peers once they cannot change the outcome.
+        let is_enough = |found: &Survey| {
+            !is_minority(found)
+                && 2 * (1 + found.peers.values().filter(is_own).count()) > found.size
+        };
+        let hello = self.local.hello_to_probe();
+        let mut has_warned = false;
+        loop {
+            let found = survey(&self.transport, listed, &hello, is_enough).await;
+            self.judge(&found, is_minority(&found))?;
+            let is_silent =
+                |address: &&String| matches!(found.peers.get(*address), Some(Peer::Unknown(_)));
+            let Some(rival) = rivals.iter().find(is_silent) else {
+                forget_rivals(&self.directory);
+                return Ok(());
+            };
+            if !std::mem::replace(&mut has_warned, true) {
+                tracing::warn!(
+                    "waiting for {rival}, which belonged to another cluster when it last answered. \
+                     Start it with an empty directory. If that cluster is gone for good, delete {} \
+                     and restart this node",
+                    self.directory.join(RIVALS).display()
+                );
+            }
+            sleep(PAUSE_TICKS * self.tick).await;
+        }
+    }
+
+    /// Stops the node once it must not run any more.
+    pub(super) async fn keep_comparing(
+        self,
+        membership: Membership,
+        mut listed: watch::Receiver<Vec<String>>,
+    ) {
+        loop {
+            let addresses = listed.wait_for(|listed| !listed.is_empty()).await;
+            let Ok(addresses) = addresses.map(|addresses| addresses.clone()) else {
+                return;
+            };
+            if let Err(StartError(why)) = self.compare(&membership, &addresses).await {
+                let _ = membership.control.send(Control::Fail(why)).await;
+                return;
+            }
+            sleep(PAUSE_TICKS * self.tick).await;
+        }
+    }
+
+    async fn compare(&self, membership: &Membership, listed: &[String]) -> Result<(), StartError> {
+        let own = &self.local.member;
+        let others = listed.iter().filter(|address| **address != own.address);
+        if 2 * membership.reachable().await.len() > others.count() + 1 {
+            return Ok(());
+        }
+        let hello = self.local.hello_to_probe();
+        let mut found = survey(&self.transport, listed, &hello, |_| false).await;
+        found
+            .peers
+            .retain(|_, peer| matches!(peer, Peer::Member { is_starting, .. } if !*is_starting));
+        let mut members = membership.reachable().await;
+        let shared = membership.shared.borrow().clone();
+        members.extend(&shared.conf_state.voters);
+        // Without a leader, the node cannot accept writes, and may not know all members yet.
+        let is_minority = shared.leader.is_some() && 2 * members.len() <= found.size;
+        self.judge(&found, is_minority)
+    }
+
+    /// Applies the rule. `is_minority` says that this cluster has no majority of the listed nodes.
+    fn judge(&self, found: &Survey, is_minority: bool) -> Result<(), StartError> {
+        let own = self.local.cluster;
+        let (mut others, mut running) = (Vec::new(), Vec::new());
+        for (address, peer) in &found.peers {
+            if let Peer::Member {
+                cluster,
+                is_starting,
+                ..
+            } = peer
+                && *cluster != own
+            {
+                others.push(format!("{address} belongs to cluster {cluster:016x}"));
+                running.extend((!is_starting).then_some(address.as_str()));
+            }
+        }
+        if others.is_empty() || !is_minority && 2 * others.len() < found.size {
+            return Ok(());
+        }
+        if is_minority && !running.is_empty() {
+            remember_rivals(&self.directory, &running);
+        }
+        Err(StartError(format!(
+            "{} belongs to cluster {own:016x}, but among the listed peers, {}. Decide which cluster \
+             to keep, and start every other node with an empty directory, so that it joins that \
+             cluster. Restore a backup on one node only, after stopping all nodes. If the list of \
+             peers is out of date, correct it",
+            self.directory.display(),
+            others.join(" and ")
+        )))
+    }
+}
+
+/// Fails if another process with this node's identity runs at `address`.
+pub(super) async fn check_twin<T: Transport>(
+    transport: &T,
+    local: &Local,
+    address: &str,
+) -> Result<(), StartError> {
+    let own = &local.member;
+    if address == own.address {
+        return Ok(());
+    }
+    match probe(transport, address, &local.hello_to_probe()).await {
+        Peer::Member {
+            member, cluster, ..
+        } if cluster == local.cluster
+            && member.incarnation == own.incarnation
+            && member != *own =>
+        {
+            Err(StartError(format!(
+                "node {} is already running at {address}, so one of the two directories is a copy \
+                 of the other. To add a node, start it with an empty directory. To move a node, \
+                 stop it before you copy its directory",
+                local.id
+            )))
+        }
+        _ => Ok(()),
+    }
+}
+
+fn read_rivals(directory: &Path) -> Vec<String> {
+    let text = fs::read_to_string(directory.join(RIVALS)).unwrap_or_default();
+    text.lines().map(String::from).collect()
+}
+
+fn remember_rivals(directory: &Path, addresses: &[&str]) {
+    let path = directory.join(RIVALS);
+    if let Err(error) = fs::write(&path, addresses.join("\n") + "\n") {
+        tracing::warn!("cannot write {}: {error}", path.display());
+    }
+}
+
+fn forget_rivals(directory: &Path) {
+    // The file rarely exists. If it stays, the next start only compares more strictly.
+    let _ = fs::remove_file(directory.join(RIVALS));
+}
