@@ -1,6 +1,7 @@
 //! The command line. The exit code is 0 if the program ended as requested, 1 if it failed, and 2
 //! for an invalid command line.
 
+use std::collections::BTreeMap;
 use std::io::{self, Write};
 use std::net::TcpListener;
 use std::path::PathBuf;
@@ -99,8 +100,8 @@ pub struct Options {
     #[arg(long, value_name = "URL", env = "ETCD_INITIAL_ADVERTISE_PEER_URLS", value_parser = address)]
     initial_advertise_peer_urls: Option<String>,
 
-    /// The names and peer URLs of all initial members. Once a majority has started, the member whose
-    /// name sorts first creates the cluster, and the others join it
+    /// The names and peer URLs of all initial members. Any majority of them creates the cluster, and
+    /// the others join it. After that, a member checks that the listed peers are in its own cluster
     #[arg(long, value_name = "NAME=URL,…", env = "ETCD_INITIAL_CLUSTER", value_delimiter = ',', value_parser = listed)]
     initial_cluster: Vec<(String, String)>,
 
@@ -197,14 +198,7 @@ impl Options {
 
         let mut own = self.initial_advertise_peer_urls.clone();
         if !self.initial_cluster.is_empty() {
-            let (listed, join) = self.place_in_cluster(&name)?;
-            own = own.or(Some(listed));
-            if join.is_empty() {
-                let others = self.initial_cluster.iter();
-                let others = others.filter(|(other, _)| *other != name);
-                settings.create_with = others.map(|(_, peer)| peer.clone()).collect();
-            }
-            settings.join = join;
+            own = Some(self.place_in_cluster(&name, own, &mut settings)?);
         }
         settings.peers = match (&self.listen_peer_urls, &own) {
             (Some(listen), _) => listen.clone(),
@@ -264,30 +258,43 @@ impl Options {
         Ok(Duration::from_millis(tick))
     }
 
-    /// Returns this member's peer address in `--initial-cluster`, and the peer addresses of the
-    /// members through which it joins.
-    fn place_in_cluster(&self, name: &str) -> Result<(String, Vec<String>), String> {
-        let members = &self.initial_cluster;
-        let own = members
-            .iter()
-            .find(|(other, _)| other == name)
-            .ok_or_else(|| {
-                format!("--initial-cluster does not list this member, whose --name is {name}")
-            })?;
-        let others = members.iter().filter(|(other, _)| other != name);
-        let join = match self.initial_cluster_state {
-            ClusterState::Existing => others.map(|(_, peer)| peer.clone()).collect(),
-            // The member whose name sorts first creates the cluster. Join through that member,
-            // because the others may not have joined yet.
-            ClusterState::New => {
-                let first = members.iter().min().filter(|(first, _)| first != name);
-                first.map(|(_, peer)| peer.clone()).into_iter().collect()
+    /// Puts the other members of `--initial-cluster` into `settings`. Returns this member's peer
+    /// address, which is `advertised` or else the one in the list.
+    fn place_in_cluster(
+        &self,
+        name: &str,
+        advertised: Option<String>,
+        settings: &mut Settings,
+    ) -> Result<String, String> {
+        // As in etcd, a member may be listed with several URLs. It still counts once.
+        let mut members = BTreeMap::new();
+        for (member, peer) in &self.initial_cluster {
+            let mut listed = self.initial_cluster.iter();
+            if let Some((other, _)) = listed.find(|other| other.0 != *member && other.1 == *peer) {
+                return Err(format!(
+                    "--initial-cluster gives {member} and {other} the same address, {peer}"
+                ));
             }
-        };
-        if self.initial_cluster_state == ClusterState::Existing && Vec::is_empty(&join) {
-            return Err("--initial-cluster lists no other member to join".to_owned());
+            members.entry(member.as_str()).or_insert(peer.clone());
         }
-        Ok((own.1.clone(), join))
+        let listed = members.remove(name).ok_or_else(|| {
+            format!("--initial-cluster does not list this member, whose --name is {name}")
+        })?;
+        let own = advertised.unwrap_or(listed);
+        match (self.initial_cluster_state, members.first_key_value()) {
+            (ClusterState::Existing, None) => {
+                return Err("--initial-cluster lists no other member to join".to_owned());
+            }
+            (ClusterState::Existing, Some(_)) => settings.join = members.into_values().collect(),
+            (ClusterState::New, None) => {}
+            // Programs of cluster version 1 let the member whose name sorts first create the
+            // cluster. Naming it here keeps a mix of old and new programs from creating two.
+            (ClusterState::New, Some((first, peer))) => {
+                settings.join = vec![if *first < name { peer } else { &own }.clone()];
+                settings.create_with = members.into_values().collect();
+            }
+        }
+        Ok(own)
     }
 }
 
@@ -344,16 +351,17 @@ mod tests {
     }
 
     #[test]
-    fn exactly_the_first_member_of_an_initial_cluster_creates_it() {
-        let cluster = "--initial-cluster b=http://b:1,a=http://a:1,c=http://c:1";
+    fn each_initial_member_knows_all_others() {
+        let cluster = "--initial-cluster b=http://b:1,a=http://a:1,c=http://c:1,c=http://c:2";
         let of = |name: &str, more: &str| {
             settings(&format!("--name {name} {cluster} {more}")).expect("the options are valid")
         };
         let a = of("a", "");
-        assert_eq!((a.join.as_slice(), a.peers.as_str()), (&[][..], "a:1"));
+        assert_eq!(a.peers, "a:1");
+        assert_eq!(a.join, ["a:1"]);
         assert_eq!(a.create_with, ["b:1", "c:1"]);
         assert_eq!(of("b", "").join, ["a:1"]);
-        assert!(of("b", "").create_with.is_empty());
+        assert_eq!(of("b", "").create_with, ["a:1", "c:1"]);
         assert_eq!(of("c", "").join, ["a:1"]);
         assert_eq!(
             of("a", "--initial-cluster-state existing").join,
@@ -386,6 +394,7 @@ mod tests {
             "--listen-client-urls http://0.0.0.0:2379",
             "--listen-peer-urls http://0.0.0.0:2380",
             "--initial-cluster a",
+            "--initial-cluster default=a:1,b=a:1",
             "--election-timeout 100 --heartbeat-interval 50",
             "--election-timeout 1",
             "--election-timeout 50001",

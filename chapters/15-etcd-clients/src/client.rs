@@ -1,23 +1,34 @@
-//! Fetches the member list from a member, in order to join its cluster.
+//! Fetches the peer addresses from a member, in order to join its cluster.
 
 use std::time::Duration;
 
 use axum::body::{Body, to_bytes};
 use ch13_replicated_calculator::address::address;
-use hyper::Request;
 use hyper::client::conn::http1::handshake;
 use hyper::header::HOST;
+use hyper::{Request, StatusCode};
 use hyper_util::rt::TokioIo;
 use raft_node::transport::{Tcp, Transport};
 use serde::Deserialize;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::time::{sleep, timeout};
 
+use crate::embed::{Settings, has_member, is_lone_founder};
+
+/// How long a member that restarts waits for the member that it once joined.
+const RESTART_TIMEOUT: Duration = Duration::from_secs(1);
+
 /// How long a member may take to answer.
 const TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The maximum size of an answer, in bytes.
 const MAX_ANSWER: usize = 1 << 20;
+
+#[derive(Deserialize)]
+struct Peers {
+    #[serde(rename = "peerURLs")]
+    peer_urls: Vec<String>,
+}
 
 #[derive(Deserialize)]
 struct List {
@@ -31,6 +42,40 @@ struct Listed {
     name: String,
     #[serde(rename = "peerURLs", default)]
     peer_urls: Vec<String>,
+}
+
+/// Sets [`Settings::join`] for the option `--join`, whose value `client` is the client address of a
+/// member.
+///
+/// A new member waits for that member. So does one that has only ever been in a cluster of its own,
+/// because it may hold a backup that was restored on both. Any other member asks once.
+///
+/// # Errors
+/// Fails if this member has to wait, and the program that answers is not a member.
+pub async fn resolve_join(
+    transport: &impl Transport,
+    client: &str,
+    settings: &mut Settings,
+) -> Result<(), String> {
+    if !has_member(&settings.directory) {
+        settings.join = peers_through(transport, client).await?;
+        return Ok(());
+    }
+    let mut own = settings.clients.iter().chain(&settings.client_urls);
+    if own.any(|own| host_and_port(own).is_ok_and(|own| own == client)) {
+        return Ok(());
+    }
+    if let Ok(Ok(Ok(peers))) = timeout(RESTART_TIMEOUT, ask(transport, client)).await {
+        settings.join = peers;
+    } else if is_lone_founder(&settings.directory) {
+        tracing::warn!(
+            "{} holds a cluster of its own, which cannot join another one. To run that cluster, \
+             remove --join. To join the member at {client}, use an empty directory",
+            settings.directory.display()
+        );
+        settings.join = peers_through(transport, client).await?;
+    }
+    Ok(())
 }
 
 /// Asks the member with the client address `client` for the peer addresses of all members that have
@@ -53,22 +98,9 @@ pub async fn peers_through(
 ) -> Result<Vec<String>, String> {
     let mut has_reported = false;
     loop {
-        let why = match timeout(TIMEOUT, transport.connect(client)).await {
-            Ok(Ok(stream)) => match timeout(TIMEOUT, list(stream, client)).await {
-                // A starting member may answer before it has published its name.
-                Ok(Ok(peers)) if peers.is_empty() => "it is starting".to_owned(),
-                Ok(Ok(peers)) => return Ok(peers),
-                Ok(Err(why)) => {
-                    return Err(format!(
-                        "there is no member at {client} ({why}). --join takes the address that you \
-                         also give to etcdctl"
-                    ));
-                }
-                // A member accepts connections before it can answer.
-                Err(_) => "no answer in time".to_owned(),
-            },
-            Ok(Err(error)) => error.to_string(),
-            Err(_) => "no answer in time".to_owned(),
+        let why = match ask(transport, client).await? {
+            Ok(peers) => return Ok(peers),
+            Err(why) => why,
         };
         if !has_reported {
             tracing::warn!("waiting for the member at {client}: {why}");
@@ -76,6 +108,31 @@ pub async fn peers_through(
         has_reported = true;
         sleep(Duration::from_millis(500)).await;
     }
+}
+
+/// Asks for the peer addresses once. The inner error is a reason to ask again.
+async fn ask(
+    transport: &impl Transport,
+    client: &str,
+) -> Result<Result<Vec<String>, String>, String> {
+    let why = match timeout(TIMEOUT, transport.connect(client)).await {
+        Ok(Ok(stream)) => match timeout(TIMEOUT, list(stream, client)).await {
+            // A starting member may answer before it has published its name.
+            Ok(Ok(peers)) if peers.is_empty() => "it is starting".to_owned(),
+            Ok(Ok(peers)) => return Ok(Ok(peers)),
+            Ok(Err(why)) => {
+                return Err(format!(
+                    "there is no member at {client} ({why}). --join takes the address that you \
+                     also give to etcdctl"
+                ));
+            }
+            // A member accepts connections before it can answer.
+            Err(_) => "no answer in time".to_owned(),
+        },
+        Ok(Err(error)) => error.to_string(),
+        Err(_) => "no answer in time".to_owned(),
+    };
+    Ok(Err(why))
 }
 
 /// Returns the `HOST:PORT` of a URL that begins with `http://`, `https://` or no scheme.
@@ -90,6 +147,18 @@ async fn list(
 ) -> Result<Vec<String>, Box<dyn std::error::Error + Send + Sync>> {
     let (mut sender, connection) = handshake(TokioIo::new(stream)).await?;
     tokio::spawn(connection);
+    // Unlike the member list, this page needs no token.
+    let request = Request::get("/peers").header(HOST, host);
+    let response = sender.send_request(request.body(Body::empty())?).await?;
+    let status = response.status();
+    let body = to_bytes(Body::new(response.into_body()), MAX_ANSWER).await?;
+    if status != StatusCode::NOT_FOUND {
+        let page: Peers = serde_json::from_slice(&body)?;
+        let peers = page.peer_urls.iter().map(|url| host_and_port(url));
+        return Ok(peers.collect::<Result<_, _>>()?);
+    }
+    // Programs of cluster version 1 do not have that page.
+    sender.ready().await?;
     let request = Request::post("/v3/cluster/member/list").header(HOST, host);
     let response = sender.send_request(request.body(Body::from("{}"))?).await?;
     let body = to_bytes(Body::new(response.into_body()), MAX_ANSWER).await?;
@@ -120,6 +189,11 @@ mod tests {
                 let (mut stream, _) = listener.accept().await.expect("the client connects");
                 let mut request = Vec::new();
                 while !request.ends_with(b"{}") {
+                    if request.starts_with(b"GET") && request.ends_with(b"\r\n\r\n") {
+                        request.clear();
+                        let answer = b"HTTP/1.1 404 Not Found\r\ncontent-length: 0\r\n\r\n";
+                        stream.write_all(answer).await.expect("the client reads");
+                    }
                     let read = stream
                         .read_buf(&mut request)
                         .await

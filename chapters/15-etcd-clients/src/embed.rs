@@ -19,7 +19,7 @@
 //! ```
 
 use std::net::SocketAddr;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -42,11 +42,14 @@ use crate::server::{Limits, serve};
 use crate::services::services;
 use crate::state::State;
 
+mod directory;
 mod members;
 mod process;
 #[cfg(test)]
 mod tests;
 
+pub use directory::has_member;
+pub(crate) use directory::is_lone_founder;
 pub use members::Cluster;
 
 /// How long startup waits for the member's name to be published.
@@ -62,11 +65,8 @@ const SAVED_BYTES: u64 = 16 << 20;
 /// The maximum number of log entries to keep for members that are slightly behind.
 const KEPT_ENTRIES: u64 = 10_000;
 
-/// The file that every node creates when it first starts.
-const STARTED: &str = "vote";
-
-/// The file that a node writes as soon as it belongs to a cluster.
-const JOINED: &str = "peers.txt";
+/// How often a new member checks whether a majority of the initial members has joined.
+const MAJORITY_POLL: Duration = Duration::from_millis(20);
 
 /// How to start a member. Addresses have the form `HOST:PORT`.
 #[derive(Clone, Debug)]
@@ -83,12 +83,11 @@ pub struct Settings {
     pub peers: String,
     /// Where the other members reach this one, if that differs from `peers`.
     pub advertised: Option<String>,
-    /// The peer addresses through which a new member joins a cluster. If empty, the member creates
-    /// a cluster.
+    /// The peer addresses through which a new member joins a cluster. If this and `create_with` are
+    /// empty, the member creates a cluster by itself. See [`Builder::join`].
     pub join: Vec<String>,
-    /// The peer addresses of the other initial members, if this member creates the cluster. If one
-    /// of them already belongs to a cluster, this member has probably lost its data. This member
-    /// then refuses to start, to avoid creating a second cluster.
+    /// The peer addresses of the other initial members. Any majority of them creates the cluster,
+    /// and the others join it. See [`Builder::bootstrap_with`].
     pub create_with: Vec<String>,
     /// The interval of the leader's heartbeats. If no heartbeat arrives for ten to twenty
     /// intervals, the other members elect a new leader.
@@ -138,40 +137,6 @@ impl Settings {
     }
 }
 
-/// Whether the directory contains a member that already belongs to a cluster. Such a member needs
-/// [`Settings::join`] only if all other members have changed their addresses.
-pub fn has_member(directory: &Path) -> bool {
-    directory.join(JOINED).exists()
-}
-
-/// Refuses a directory that contains unrelated files, such as the data of etcd itself.
-fn check_directory(directory: &Path) -> Result<(), String> {
-    let place = directory.display();
-    if directory.join("member").join("snap").exists() {
-        return Err(format!(
-            "{place} contains data written by etcd itself, which this program cannot read. Choose \
-             another directory with --data-dir, and copy the keys with `etcdctl make-mirror`"
-        ));
-    }
-    let entries = match std::fs::read_dir(directory) {
-        Err(error) if error.kind() == std::io::ErrorKind::NotFound => return Ok(()),
-        entries => entries.map_err(|error| format!("cannot use {place}: {error}"))?,
-    };
-    // A failed start leaves its lock file, and a new file system has a `lost+found`.
-    let mut others = entries
-        .flatten()
-        .filter(|entry| entry.file_name() != "lock" && entry.file_name() != "lost+found");
-    match others.next() {
-        Some(_) if directory.join(STARTED).exists() => Ok(()),
-        Some(other) => Err(format!(
-            "{place} contains unrelated files, such as {}. Choose a new or empty directory with \
-             --data-dir",
-            other.file_name().display()
-        )),
-        None => Ok(()),
-    }
-}
-
 /// A running member. Call [`stop`](Server::stop) to stop it.
 pub struct Server {
     member: Member,
@@ -214,7 +179,7 @@ impl Server {
         settings: Settings,
         configure: impl FnOnce(Builder<State>) -> Builder<State, T>,
     ) -> Result<Self, String> {
-        check_directory(&settings.directory)?;
+        directory::check(&settings.directory)?;
         let listeners = listeners.into_iter().map(|listener| {
             listener.set_nonblocking(true)?;
             TcpListener::from_std(listener)
@@ -286,6 +251,11 @@ impl Server {
         if closed.is_err() {
             tracing::warn!("the member has stopped, but a read still uses its data");
         }
+    }
+
+    /// Whether the member has stopped because it was removed from its cluster.
+    pub fn is_removed(&self) -> bool {
+        self.member.node().is_removed()
     }
 
     /// Waits until the member stops by itself, for example because it was removed. Returns the
@@ -381,6 +351,12 @@ async fn start_node<T: Transport>(
     })?;
     if is_new {
         node.joined().await.map_err(|error| error.to_string())?;
+        // The founder serves no client before a majority of the initial members has joined it.
+        let initial = settings.create_with.len() + 1;
+        let lacks_majority = |status: raft_node::Status| 2 * status.reachable.len() <= initial;
+        while node.id() == 1 && node.status().await.is_some_and(lacks_majority) {
+            sleep(MAJORITY_POLL).await;
+        }
     }
     Ok(node)
 }

@@ -4,10 +4,11 @@ use std::io::{self, Write};
 use std::net::TcpListener;
 
 use ch13_replicated_calculator::ending::signal;
+use raft_node::transport::Tcp;
 use tokio::runtime::{self, Runtime};
 
-use crate::client::peers_of;
-use crate::embed::{Server, Settings, has_member};
+use crate::client::resolve_join;
+use crate::embed::{Server, Settings};
 
 /// Runs a member until Ctrl-C or SIGTERM. If the member is new, it joins the cluster through
 /// `join`, the client address of an existing member. This member serves clients on `listener`, or
@@ -59,12 +60,9 @@ async fn serve(
     join: Option<String>,
 ) -> Result<(), String> {
     let directory = settings.directory.clone();
-    if has_member(&directory) {
-        settings.join.clear();
-    }
     let start = async {
-        if let Some(client) = join.filter(|_| !has_member(&directory)) {
-            settings.join = peers_of(&client).await?;
+        if let Some(client) = join {
+            resolve_join(&Tcp, &client, &mut settings).await?;
         }
         match listener {
             Some(listener) => Server::start_on(vec![listener], settings).await,

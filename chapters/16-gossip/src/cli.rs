@@ -5,10 +5,10 @@ use std::process::ExitCode;
 
 use ch13_replicated_calculator::ending::signal;
 use ch15_etcd_clients::cli::Options;
-use ch15_etcd_clients::client::peers_of;
-use ch15_etcd_clients::embed::has_member;
+use ch15_etcd_clients::client::resolve_join;
 use clap::error::ErrorKind;
 use clap::{CommandFactory, Parser};
+use raft_node::transport::Tcp;
 use tracing_subscriber::EnvFilter;
 
 use crate::store::Store;
@@ -75,10 +75,8 @@ async fn serve(options: Options, args: &Args) -> Result<(), String> {
     let invalid = |why| Cli::command().error(ErrorKind::ValueValidation, why).exit();
     let (mut settings, listener) = options.settings().unwrap_or_else(invalid);
     let starting = async {
-        if has_member(&settings.directory) {
-            settings.join.clear();
-        } else if let Some(client) = join {
-            settings.join = peers_of(&client).await?;
+        if let Some(client) = join {
+            resolve_join(&Tcp, &client, &mut settings).await?;
         }
         Store::start(args, settings, listener).await
     };

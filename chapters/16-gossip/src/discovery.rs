@@ -16,7 +16,7 @@ use raft_node::{Builder, Machine, Node, Stores};
 use tokio::time::sleep;
 
 use crate::socket::{Socket, survey};
-use crate::source::{addresses, resolve};
+use crate::source::{hosts, resolve};
 use crate::wire::{Answer, Packet, Question, Wire, random};
 use crate::{Args, Gossip};
 
@@ -26,12 +26,22 @@ const ROUND: Duration = Duration::from_millis(500);
 /// The peer addresses of the members that have answered, by cluster.
 type Clusters = BTreeMap<u64, Vec<String>>;
 
+/// The result of one round of discovery.
+struct Found {
+    clusters: Clusters,
+    /// The peer addresses of all other listed nodes, whether they have answered or not.
+    peers: Vec<String>,
+    /// Notes about the nodes that are not members.
+    notes: BTreeSet<String>,
+}
+
 /// Gossip that is ready to run: its port is open, and discovery has finished.
 pub struct Prepared {
     args: Args,
     socket: Socket,
     listen: String,
     join: Vec<String>,
+    peers: Vec<String>,
 }
 
 impl Args {
@@ -50,19 +60,18 @@ impl Args {
             tracing::warn!("anyone who reaches {own} can forge gossip: use --gossip-key-file");
         }
         // ANCHOR: discover
-        let join = if !self.discovers() {
-            Vec::new()
-        } else if let Some(cluster) = cluster_in(directory)? {
+        let (mut join, mut peers) = (Vec::new(), Vec::new());
+        if self.discovers() && has_cluster(directory)? {
             // An existing member searches once and then starts, even if nobody answers. Otherwise,
-            // after a power failure, all members would wait for each other.
-            let (mut clusters, _) = self.search(&wire, own).await;
-            clusters.remove(&cluster).unwrap_or_default()
-        } else {
+            // after a power failure, all members would wait for each other. Its node refuses to
+            // start if the peers belong to another cluster.
+            peers = self.search(&wire, own).await.peers;
+        } else if self.discovers() {
             tokio::select! {
-                members = self.wait_for_cluster(&wire, own) => members?,
-                () = wait_for_init(&mut socket) => Vec::new(),
+                members = self.wait_for_cluster(&wire, own) => join = members?,
+                () = wait_for_init(&mut socket) => {}
             }
-        };
+        }
         // ANCHOR_END: discover
         let host = listen.rsplit_once(':').map_or(listen, |(host, _)| host);
         Ok(Prepared {
@@ -70,54 +79,80 @@ impl Args {
             socket,
             listen: format!("{host}:{}", own.port()),
             join,
+            peers,
         })
     }
 
     /// Repeats the search whenever `node` knows no leader. This is needed if all members restart at
     /// new addresses: the addresses in the log are then out of date, and a single search at startup
     /// may miss members that start later.
+    ///
+    /// The search also runs while `node` is not connected to a majority of the listed nodes, because
+    /// those may belong to another cluster.
     pub(crate) async fn rediscover<M: Machine>(self, wire: Wire, own: SocketAddr, node: Node<M>) {
-        let mut leadership = node.leadership();
-        while leadership
-            .wait_for(|now| now.leader.is_none())
-            .await
-            .is_ok()
-            && node.status().await.is_some()
+        let mut listed = usize::MAX;
+        while self.discovers()
+            && let Some(status) = node.status().await
         {
-            let (mut clusters, _) = self.search(&wire, own).await;
-            for address in clusters.remove(&node.cluster()).unwrap_or_default() {
-                node.contact(address);
+            if status.leader.is_none() || 2 * status.reachable.len() <= listed {
+                let mut found = self.search(&wire, own).await;
+                listed = found.peers.len() + 1;
+                node.set_peers(found.peers);
+                let members = found.clusters.remove(&node.cluster());
+                for address in members
+                    .filter(|_| status.leader.is_none())
+                    .unwrap_or_default()
+                {
+                    node.contact(address);
+                }
             }
             sleep(self.gossip_period).await;
         }
     }
 
-    /// Runs one round of queries to the nodes listed by `--discover`. Returns the clusters that
-    /// were found, and notes about the nodes that are not members.
-    async fn search(&self, wire: &Wire, own: SocketAddr) -> (Clusters, BTreeSet<String>) {
-        let (mut targets, mut notes) = addresses(&self.discover, Some(own)).await;
-        targets.remove(&own);
+    /// Runs one round of queries to the nodes listed by `--discover`.
+    async fn search(&self, wire: &Wire, own: SocketAddr) -> Found {
+        let (hosts, mut notes) = hosts(&self.discover, Some(own)).await;
+        let targets = hosts.values().flatten().filter(|node| **node != own);
+        let answers = survey(wire, targets.copied().collect(), ROUND).await;
+        let unresolved = hosts.iter().filter(|(_, nodes)| nodes.is_empty());
+        let mut peers: Vec<String> = unresolved.map(|(host, _)| host.clone()).collect();
         let mut clusters = Clusters::new();
-        for (node, answer) in survey(wire, targets, ROUND).await {
+        for (node, answer) in answers {
+            if is_own(node, own) {
+                continue;
+            }
+            // Prefer a name, because a certificate may not list the IP address.
+            let named = hosts.iter().find(|(_, nodes)| **nodes == [node]);
+            let mut peer = named.map_or_else(|| node.to_string(), |(host, _)| host.clone());
             match answer {
                 Some(Answer::Member {
                     cluster, address, ..
                 }) if checked(&address).is_ok() => {
+                    peer.clone_from(&address);
                     clusters.entry(cluster).or_default().push(address);
                 }
                 Some(Answer::Waiting { .. }) => notes.extend([format!("{node} is waiting too")]),
-                None if is_own(node, own) => {}
                 _ => notes.extend([format!("{node} does not answer")]),
             }
+            peers.push(peer);
         }
-        (clusters, notes)
+        Found {
+            clusters,
+            peers,
+            notes,
+        }
     }
 
     /// Searches until a cluster is found, and returns the peer addresses of one or more members.
     async fn wait_for_cluster(&self, wire: &Wire, own: SocketAddr) -> Result<Vec<String>, String> {
         let mut reported = None;
         loop {
-            let (mut clusters, notes) = self.search(wire, own).await;
+            let Found {
+                mut clusters,
+                notes,
+                ..
+            } = self.search(wire, own).await;
             match (clusters.pop_first(), clusters.pop_first()) {
                 (Some((_, members)), None) => return Ok(members),
                 (Some((_, one)), Some((_, other))) => {
@@ -148,6 +183,7 @@ impl Prepared {
         node: Builder<M, T, S>,
     ) -> Builder<M, T, S> {
         let node = node.listen(&self.listen).stay_learner();
+        let node = self.peers.iter().fold(node, Builder::peer);
         self.join.iter().fold(node, Builder::join)
     }
 
@@ -182,14 +218,12 @@ async fn bind(listen: &str, wire: &Wire) -> Result<Socket, String> {
     ))
 }
 
-/// Returns the cluster id that is stored in a node's data directory, if there is one.
-fn cluster_in(directory: &Path) -> Result<Option<u64>, String> {
+/// Whether the node in a data directory belongs to a cluster.
+fn has_cluster(directory: &Path) -> Result<bool, String> {
     let opened = RealDirectory::open(directory);
     let opened = opened.map_err(|error| format!("cannot use {}: {error}", directory.display()))?;
     let saved = StableFile::inspect(&opened).map_err(|error| error.to_string())?;
-    Ok(saved
-        .map(|saved| saved.identity.cluster)
-        .filter(|cluster| *cluster != 0))
+    Ok(saved.is_some_and(|saved| saved.identity.cluster != 0))
 }
 
 /// Answers each question with "this node has no cluster". Returns when `init` asks the node to

@@ -1,6 +1,6 @@
 //! The sources of `--discover`: addresses, DNS names and files.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::str::FromStr;
@@ -47,6 +47,16 @@ pub(crate) async fn addresses(
     sources: &[Source],
     own: Option<SocketAddr>,
 ) -> (BTreeSet<SocketAddr>, BTreeSet<String>) {
+    let (hosts, problems) = hosts(sources, own).await;
+    (hosts.into_values().flatten().collect(), problems)
+}
+
+/// Resolves the sources like [`addresses`], and returns the addresses of each `HOST:PORT`. A name
+/// that cannot be resolved has none.
+pub(crate) async fn hosts(
+    sources: &[Source],
+    own: Option<SocketAddr>,
+) -> (BTreeMap<String, Vec<SocketAddr>>, BTreeSet<String>) {
     let (mut hosts, mut problems) = (Vec::new(), BTreeSet::new());
     for source in sources {
         match source.clone() {
@@ -60,21 +70,25 @@ pub(crate) async fn addresses(
     let mut lookups = JoinSet::new();
     let named = hosts.len();
     for host in hosts.into_iter().take(MAX_ADDRESSES) {
-        lookups.spawn(async move { resolve(&host, own).await });
+        lookups.spawn(async move { (resolve(&host, own).await, host) });
     }
-    let mut found = BTreeSet::new();
-    for lookup in lookups.join_all().await {
-        match lookup {
-            Ok(addresses) => found.extend(addresses),
-            Err(why) => problems.extend([why]),
-        }
+    let (mut found, mut count) = (BTreeMap::new(), 0);
+    for (lookup, host) in lookups.join_all().await {
+        let mut addresses = lookup.unwrap_or_else(|why| {
+            problems.insert(why);
+            Vec::new()
+        });
+        let room = MAX_ADDRESSES.saturating_sub(count);
+        count += addresses.len();
+        addresses.truncate(room);
+        found.insert(host, addresses);
     }
-    if named.max(found.len()) > MAX_ADDRESSES {
+    if named.max(count) > MAX_ADDRESSES {
         problems.insert(format!(
             "--discover names more than {MAX_ADDRESSES} addresses"
         ));
     }
-    (found.into_iter().take(MAX_ADDRESSES).collect(), problems)
+    (found, problems)
 }
 
 async fn read_hosts(path: PathBuf) -> Result<Vec<String>, String> {

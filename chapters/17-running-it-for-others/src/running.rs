@@ -8,8 +8,8 @@ use std::time::Duration;
 use axum::body::Body;
 use axum::http::{Request, Response};
 use ch13_replicated_calculator::ending::signal;
-use ch15_etcd_clients::client::peers_through;
-use ch15_etcd_clients::embed::{Server, Settings, has_member};
+use ch15_etcd_clients::client::resolve_join;
+use ch15_etcd_clients::embed::{Server, Settings};
 use ch15_etcd_clients::member::PATIENCE;
 use ch15_etcd_clients::running::say;
 use ch15_etcd_clients::server::{Limits, serve_with};
@@ -102,7 +102,13 @@ pub(crate) async fn run(plan: Plan) -> Result<(), String> {
 
     let result = tokio::select! {
         () = ending => Ok(()),
-        why = server.stopped_because() => Err(format!("the member has stopped: {why}")),
+        why = server.stopped_because() => if server.is_removed() {
+            // This is not a failure, and a supervisor must not start the member again and again.
+            tracing::warn!("the member has stopped: {why}");
+            Ok(())
+        } else {
+            Err(format!("the member has stopped: {why}"))
+        },
     };
     tracing::info!("stopping");
     if let Some(gossip) = gossip {
@@ -126,10 +132,8 @@ async fn start(
     clients: &Connections,
     peers: Connections,
 ) -> Result<(Server, Option<Gossip>), String> {
-    if has_member(&settings.directory) {
-        settings.join.clear();
-    } else if let Some(member) = join {
-        settings.join = peers_through(clients, &member).await?;
+    if let Some(member) = join {
+        resolve_join(clients, &member, &mut settings).await?;
     }
     let prepared = match gossip {
         Some(gossip) => Some(gossip.prepare(&settings.directory, &settings.peers).await?),

@@ -55,9 +55,14 @@ fn voters(members: &[Member]) -> impl Iterator<Item = &Member> {
     members.iter().filter(|member| member.is_voter)
 }
 
-fn can_commit(members: &[Member]) -> bool {
+/// How many more voters may fail, or `None` if there is no majority.
+fn tolerance(members: &[Member]) -> Option<usize> {
     let live = voters(members).filter(|voter| voter.health < Health::Behind);
-    live.count() > voters(members).count() / 2
+    live.count().checked_sub(voters(members).count() / 2 + 1)
+}
+
+fn can_commit(members: &[Member]) -> bool {
+    tolerance(members).is_some()
 }
 
 /// Carries out plans until nothing is left to do, and checks each of them.
@@ -68,7 +73,7 @@ fn repair(policy: &Policy, members: &mut Vec<Member>) {
             return;
         }
         assert!(can_commit(members));
-        let before = voters(members).count();
+        let (before, tolerated) = (voters(members).count(), tolerance(members));
         for change in changes {
             let at = members.iter().position(|member| member.id == change.node());
             let member = &mut members[at.expect("the node is a member")];
@@ -85,7 +90,7 @@ fn repair(policy: &Policy, members: &mut Vec<Member>) {
             members.retain(|member| change != Change::Remove(member.id));
         }
         let after = voters(members).count();
-        assert!(can_commit(members));
+        assert!(tolerance(members) >= tolerated);
         assert!(after == before || after % 2 == 1);
         assert!(after <= before.max(policy.voters) && after >= before.min(3));
     }

@@ -1,1 +1,304 @@
-//! One cluster has one identity, whatever is done to the directories and options.
+//! One cluster, one identity: first starts, and directories that were wiped, copied or restored.
+
+use std::fs;
+use std::net::TcpListener;
+
+use ch15_etcd_clients::proto::etcdserverpb::cluster_client::ClusterClient;
+use ch15_etcd_clients::proto::etcdserverpb::{self as pb, MemberListRequest, MemberRemoveRequest};
+
+use crate::backups::snapshot;
+use crate::support::{Member, Sandbox, start_all, until};
+
+const NAMES: [&str; 3] = ["a", "b", "c"];
+
+/// The part of the message with which a member refuses to run next to another cluster.
+const OTHER_CLUSTER: &str = "but among the listed peers";
+
+async fn is_ready(member: &Member) -> bool {
+    matches!(member.probe("/readyz").await, Ok((200, _)))
+}
+
+/// Waits until a member is ready or has exited, and returns whether it is ready.
+async fn serves(member: &mut Member) -> bool {
+    until("a member that serves or exits", async || {
+        match member.exit_status() {
+            Some(_) => Some(false),
+            None => is_ready(member).await.then_some(true),
+        }
+    })
+    .await
+}
+
+async fn list(member: &Member) -> Vec<pb::Member> {
+    let request = MemberListRequest::default();
+    let answer = ClusterClient::new(member.channel())
+        .member_list(request)
+        .await;
+    answer.unwrap().into_inner().members
+}
+
+/// Checks that the members are the three voters of one cluster, and that it has `keys` keys.
+async fn assert_one_cluster(members: &[Member; 3], keys: i64) {
+    let mut clusters = Vec::new();
+    for member in members {
+        member.tolerates(1.0).await;
+        let all = until("a read", async || member.all_at(0).await.ok()).await;
+        assert_eq!(all.count, keys);
+        clusters.push(all.header.unwrap().cluster_id);
+    }
+    assert_eq!(clusters, [clusters[0]; 3]);
+}
+
+fn wipe(sandbox: &Sandbox, name: &str) {
+    let _ = fs::remove_dir_all(sandbox.path(&format!("{name}.etcd")));
+}
+
+fn restore(sandbox: &Sandbox, name: &str) {
+    wipe(sandbox, name);
+    let command = format!("restore backup --data-dir {name}.etcd");
+    sandbox.run(&command).unwrap();
+}
+
+/// Writes the file `backup`, which has one key.
+async fn take_backup(sandbox: &Sandbox) {
+    let member = sandbox.member("source", "").await;
+    member.put("color", "blue").await;
+    fs::write(sandbox.path("backup"), snapshot(&member).await).unwrap();
+}
+
+/// Prepares three members that find each other with this option.
+fn three(sandbox: &Sandbox, option: &str) -> [Member; 3] {
+    if option == "--initial-cluster" {
+        return sandbox.listed("");
+    }
+    let mut members = NAMES.map(|name| sandbox.plain(name, ""));
+    let (value, first) = match option {
+        "--join" => (members[0].client.clone(), 1),
+        _ => (members.each_ref().map(|member| &*member.peer).join(","), 0),
+    };
+    for member in &mut members[first..] {
+        member.options += &format!(" {option} {value}");
+    }
+    members
+}
+
+async fn restore_on_every_host(option: &str) {
+    let sandbox = Sandbox::new();
+    take_backup(&sandbox).await;
+    let mut members = three(&sandbox, option);
+
+    for name in NAMES {
+        restore(&sandbox, name);
+    }
+    members.iter_mut().for_each(Member::spawn);
+    let mut serving = 0;
+    for member in &mut members {
+        if serves(member).await {
+            serving += 1;
+        } else {
+            member.logged(OTHER_CLUSTER).await;
+        }
+    }
+    assert!(serving <= 1, "started together, {serving} clusters serve");
+
+    members.iter_mut().for_each(Member::kill);
+    for name in NAMES {
+        restore(&sandbox, name);
+    }
+    for (at, member) in members.iter_mut().enumerate() {
+        member.spawn();
+        assert_eq!(serves(member).await, at == 0, "started one after another");
+    }
+
+    // Follow the advice in the message.
+    for at in [1, 2] {
+        wipe(&sandbox, NAMES[at]);
+        members[at].spawn();
+    }
+    assert_one_cluster(&members, 1).await;
+}
+
+#[tokio::test]
+async fn a_backup_restored_on_every_listed_host_gives_one_cluster() {
+    restore_on_every_host("--initial-cluster").await;
+}
+
+#[tokio::test]
+async fn a_backup_restored_on_every_discovering_host_gives_one_cluster() {
+    restore_on_every_host("--discover").await;
+}
+
+#[tokio::test]
+async fn a_backup_restored_on_every_joining_host_gives_one_cluster() {
+    restore_on_every_host("--join").await;
+}
+
+#[tokio::test]
+async fn a_restored_member_does_not_serve_next_to_the_old_cluster() {
+    let sandbox = Sandbox::new();
+    take_backup(&sandbox).await;
+    let mut members = sandbox.listed("");
+    start_all(&mut members).await;
+    members[2].stop().await;
+    restore(&sandbox, "c");
+    members[2].spawn();
+    assert!(!serves(&mut members[2]).await);
+    members[2].logged(OTHER_CLUSTER).await;
+
+    // With the old cluster stopped, the empty members join the restored one, although they are a
+    // majority and start first.
+    members.iter_mut().for_each(Member::kill);
+    wipe(&sandbox, "a");
+    wipe(&sandbox, "b");
+    start_all(&mut members).await;
+    assert_one_cluster(&members, 1).await;
+}
+
+#[tokio::test]
+async fn a_majority_without_the_first_member_creates_the_cluster() {
+    let sandbox = Sandbox::new();
+    let mut members = sandbox.listed("");
+    members[1].spawn();
+    members[2].start().await;
+    members[2].put("color", "blue").await;
+    members[0].spawn();
+    assert_one_cluster(&members, 1).await;
+}
+
+#[tokio::test]
+async fn a_wiped_member_replaces_its_former_self() {
+    let sandbox = Sandbox::new();
+    let mut members = sandbox.listed("");
+    start_all(&mut members).await;
+    members[0].put("color", "blue").await;
+    for at in [0, 2] {
+        members[at].kill();
+        wipe(&sandbox, NAMES[at]);
+        members[at].start().await;
+        assert_one_cluster(&members, 1).await;
+        assert_eq!(list(&members[1]).await.len(), 3);
+    }
+}
+
+#[tokio::test]
+async fn a_copy_of_a_running_member_does_not_serve() {
+    let sandbox = Sandbox::new();
+    let mut members = sandbox.listed("");
+    start_all(&mut members).await;
+    members[2].stop().await;
+    fs::create_dir(sandbox.path("copy.etcd")).unwrap();
+    for file in fs::read_dir(sandbox.path("c.etcd")).unwrap().flatten() {
+        fs::copy(
+            file.path(),
+            sandbox.path("copy.etcd").join(file.file_name()),
+        )
+        .unwrap();
+    }
+    members[2].start().await;
+    let mut copy = sandbox.plain("copy", "");
+    copy.spawn();
+    assert!(!serves(&mut copy).await);
+    copy.logged("is already running at").await;
+    assert_one_cluster(&members, 0).await;
+}
+
+#[tokio::test]
+async fn members_that_all_move_find_each_other_through_the_list() {
+    let sandbox = Sandbox::new();
+    let mut old = sandbox.listed("");
+    start_all(&mut old).await;
+    old[0].put("color", "blue").await;
+    old.iter_mut().for_each(Member::kill);
+    let mut moved = sandbox.listed("");
+    start_all(&mut moved).await;
+    assert_one_cluster(&moved, 1).await;
+}
+
+#[tokio::test]
+async fn a_first_start_that_finds_its_port_busy_can_be_repeated() {
+    let sandbox = Sandbox::new();
+    let mut member = sandbox.plain("a", "");
+    let busy = TcpListener::bind(&member.peer).unwrap();
+    member.spawn();
+    assert!(!serves(&mut member).await);
+    drop(busy);
+    member.spawn();
+    assert!(serves(&mut member).await);
+}
+
+#[tokio::test]
+async fn a_first_start_can_be_killed_after_each_new_file() {
+    let sandbox = Sandbox::new();
+    let mut members = sandbox.listed("");
+    let files = |name: &str| {
+        let directory = fs::read_dir(sandbox.path(&format!("{name}.etcd")));
+        let files = directory.into_iter().flatten().flatten();
+        files.map(|file| file.file_name()).collect::<Vec<_>>()
+    };
+    let mut seen = [const { Vec::new() }; 3];
+    members.iter_mut().for_each(Member::spawn);
+    let start = std::time::Instant::now();
+    let has_store = |seen: &Vec<std::ffi::OsString>| seen.contains(&"store.redb".into());
+    while !seen.iter().all(has_store) {
+        for (at, member) in members.iter_mut().enumerate() {
+            assert_eq!(member.exit_status(), None);
+            let mut new = files(NAMES[at]);
+            new.retain(|file| !seen[at].contains(file));
+            if !new.is_empty() {
+                member.kill();
+                seen[at].extend(new);
+                member.spawn();
+            }
+        }
+        assert!(start.elapsed().as_secs() < 90, "{seen:?}");
+        tokio::time::sleep(std::time::Duration::from_millis(1)).await;
+    }
+    assert_one_cluster(&members, 0).await;
+}
+
+#[tokio::test]
+async fn data_without_an_identity_never_becomes_an_empty_cluster() {
+    let sandbox = Sandbox::new();
+    let mut lost = sandbox.member("lost", "").await;
+    lost.stop().await;
+    fs::remove_file(sandbox.path("lost.etcd/vote")).unwrap();
+    fs::create_dir(sandbox.path("interrupted.etcd")).unwrap();
+    fs::write(sandbox.path("interrupted.etcd/snapshot.tmp"), "half").unwrap();
+    for mut member in [lost, sandbox.plain("interrupted", "")] {
+        for _ in 0..2 {
+            member.spawn();
+            assert!(!serves(&mut member).await);
+            member.logged("the file `vote` is missing").await;
+        }
+    }
+}
+
+#[tokio::test]
+async fn a_member_that_removes_itself_says_so_and_is_not_restarted() {
+    let sandbox = Sandbox::new();
+    let mut members = sandbox.listed("");
+    start_all(&mut members).await;
+    let member = &mut members[2];
+    let id = member.all_at(0).await.unwrap().header.unwrap().member_id;
+    let mut cluster = ClusterClient::new(member.channel());
+    cluster
+        .member_remove(MemberRemoveRequest { id })
+        .await
+        .unwrap();
+    // `Restart=on-failure` restarts a process only if its exit code is not 0.
+    assert!(member.exited().await.success());
+    member.logged("removed from its cluster").await;
+    member.spawn();
+    assert!(member.exited().await.success());
+}
+
+#[cfg(unix)]
+#[tokio::test]
+async fn a_dangling_link_as_the_data_directory_is_named() {
+    let sandbox = Sandbox::new();
+    std::os::unix::fs::symlink("unmounted/data", sandbox.path("a.etcd")).unwrap();
+    let mut member = sandbox.plain("a", "");
+    member.spawn();
+    assert!(!serves(&mut member).await);
+    member.logged("is a symbolic link to unmounted/data").await;
+}
