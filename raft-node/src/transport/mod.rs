@@ -4,6 +4,7 @@ mod frame;
 mod incoming;
 mod links;
 mod memory;
+mod probe;
 mod snapshots;
 mod stream;
 mod versions;
@@ -15,11 +16,12 @@ use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::{TcpListener, TcpStream};
 
 pub(crate) use frame::{Hello, JoinAnswer, JoinRequest, Question, Reply};
-pub(crate) use incoming::{
-    Accepting, Arrival, Delivery, Host, Inbox, NO_ADDRESS, answer_without_cluster, ask,
-};
+pub(crate) use incoming::{Accepting, Arrival, Delivery, Host, Inbox, NO_ADDRESS, ask};
 pub(crate) use links::{Links, Local, NoConnection, open};
 pub use memory::MemoryTransport;
+pub(crate) use probe::{
+    ConsentRequest, Peer, Phase, Starting, Survey, ask_for_consent, probe, survey,
+};
 pub(crate) use snapshots::SendingSnapshots;
 pub(crate) use versions::{LocalVersions, Versions};
 
