@@ -35,11 +35,35 @@ const BBOLT: (usize, [u8; 4]) = (16, 0xED0C_DAED_u32.to_le_bytes());
 
 /// Writes a backup.
 pub fn write(image: Image, to: &mut (impl Write + Seek)) -> io::Result<()> {
-    image(to)?;
-    let length = to.stream_position()?;
+    stream(image, to)
+}
+
+/// Writes a backup in one pass.
+pub(crate) fn stream(image: Image, to: &mut dyn Write) -> io::Result<()> {
+    let mut counted = Counted { to, length: 0 };
+    image(&mut counted)?;
+    let Counted { to, length } = counted;
     let zeros = (length + LENGTH).next_multiple_of(BLOCK) - LENGTH - length;
     io::copy(&mut io::repeat(0).take(zeros), to)?;
     to.write_all(&length.to_le_bytes())
+}
+
+/// Counts the bytes that are written.
+struct Counted<'w> {
+    to: &'w mut dyn Write,
+    length: u64,
+}
+
+impl Write for Counted<'_> {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        let written = self.to.write(bytes)?;
+        self.length += written as u64;
+        Ok(written)
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        self.to.flush()
+    }
 }
 
 /// Writes a backup and its SHA-256 to an empty file, as `etcdctl snapshot save` does.
@@ -69,10 +93,11 @@ pub fn restore(file: &Path, directory: &Path) -> Result<(), String> {
 /// # Errors
 /// Fails if the directory cannot be written, or already has a member.
 pub fn create_member(mut state: State, directory: &Path) -> Result<(), String> {
-    let outdated = [cluster::RECORD, maintenance::ALARMS];
+    let records = state.records().borrow().clone();
+    let outdated = maintenance::about_members(&records).chain([cluster::RECORD]);
     state.apply(Command::Extra(Extra {
         expected: Vec::new(),
-        changes: outdated.map(|name| (name.to_owned(), None)).into(),
+        changes: outdated.map(|name| (name.to_owned(), None)).collect(),
     }));
     let id = 1;
     let random = RandomState::new().hash_one(directory).max(1);

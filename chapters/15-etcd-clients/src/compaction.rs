@@ -16,7 +16,7 @@ const SAMPLES: u32 = 10;
 pub(crate) async fn compact(member: Member, kept: Duration) {
     let mut samples = VecDeque::new();
     loop {
-        let Ok(view) = member.local_view() else {
+        let Ok(view) = member.reader().view() else {
             return;
         };
         samples.push_back((Instant::now(), view.revision()));

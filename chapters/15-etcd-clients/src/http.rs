@@ -10,7 +10,7 @@ use tokio::time::timeout;
 
 use crate::calls::Calls;
 use crate::gateway::{Gateway, problem};
-use crate::maintenance::{VERSION, alarms};
+use crate::maintenance::{self, VERSION, alarms};
 use crate::member::Member;
 use crate::metrics::{Page, write_memory};
 use crate::proto::etcdserverpb::AlarmType;
@@ -57,7 +57,7 @@ impl Site {
     async fn answer_plain_http(&self, request: Request<Body>) -> Response<Body> {
         let path = request.uri().path();
         let (is_page, allowed) = match path {
-            "/version" | "/health" | "/metrics" => (true, Method::GET),
+            "/version" | "/health" | "/metrics" | "/peers" => (true, Method::GET),
             path if self.gateway.has(path) => (false, Method::POST),
             _ => return problem(&tonic::Status::not_found("Not Found")),
         };
@@ -78,8 +78,21 @@ impl Site {
             }
             "/health" => self.health(request.uri().query().unwrap_or_default()).await,
             "/metrics" => page("text/plain; version=0.0.4", self.metrics().await),
+            "/peers" => self.peers().await,
             _ => self.gateway.answer(request).await,
         }
+    }
+
+    /// Lists the addresses through which a new member can join. It has no token, so this page needs
+    /// none, and reveals nothing else about the members.
+    async fn peers(&self) -> Response<Body> {
+        let members = match crate::cluster::members(&self.member).await {
+            Ok(members) => members,
+            Err(status) => return problem(&status),
+        };
+        let started = members.iter().filter(|member| !member.name.is_empty());
+        let urls: Vec<_> = started.flat_map(|member| &member.peer_ur_ls).collect();
+        page("application/json", json!({ "peerURLs": urls }).to_string())
     }
 
     /// Reports whether this member can serve clients. With `exclude=NOSPACE` in the query, the
@@ -95,7 +108,9 @@ impl Site {
             })
             .find(|alarm| !has(&format!("exclude={alarm}")));
         let is_local = has("serializable=true");
-        let why = if let Some(alarm) = alarm {
+        let why = if let Some(fault) = self.member.watchdog().fault() {
+            format!("ALARM CORRUPT: {fault}")
+        } else if let Some(alarm) = alarm {
             format!("ALARM {alarm}")
         } else if !is_local && self.member.leader().borrow().is_none() {
             "RAFT NO LEADER".to_owned()
@@ -175,7 +190,8 @@ impl Site {
                 status.applied,
             );
         }
-        if let Ok(view) = member.local_view()
+        maintenance::write_metrics(member, &mut page);
+        if let Ok(view) = member.reader().view()
             && let Ok((total, used)) = view.size()
         {
             let size = "etcd_mvcc_db_total_size_in_bytes";

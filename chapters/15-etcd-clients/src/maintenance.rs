@@ -1,13 +1,13 @@
-//! The `Maintenance` service: status, alarms, hashes, snapshots, and transfers of leadership.
+//! The `Maintenance` service: status, alarms, hashes, snapshots, and transfers of leadership. Also
+//! the [`Watchdog`], which looks after a member's space and data.
 
-use std::io::{self, Read, Seek};
+use std::io;
 use std::path::PathBuf;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::time::Duration;
 
-use bytes::Bytes;
-use prost::Message;
-use raft_node::{Image, Machine};
-use sha2::{Digest, Sha256};
-use tokio::sync::mpsc;
+use raft_node::Machine;
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Request, Response, Status};
 
@@ -16,16 +16,30 @@ use crate::member::Member;
 use crate::problem;
 use crate::proto::etcdserverpb as pb;
 use crate::proto::etcdserverpb::maintenance_server::Maintenance;
-use crate::state::Records;
+
+mod alarm;
+mod gate;
+mod hashing;
+mod options;
+mod quarantine;
+mod records;
+mod space;
+mod transfer;
+mod watchdog;
+
+pub use alarm::{alarms, has_no_space, is_corrupt};
+pub(crate) use gate::Gate;
+pub(crate) use hashing::Checkpoint;
+pub use options::Options;
+pub(crate) use records::about_members;
+pub use watchdog::{Fault, Watchdog};
+pub(crate) use watchdog::{check_integrity, start, write_metrics};
 
 /// The version of etcd whose API the members implement. Clients check it.
 pub const VERSION: &str = "3.5.30";
 
-/// The record with the active alarms.
-pub(crate) const ALARMS: &str = "alarms";
-
-/// The size of the pieces of a snapshot, in bytes.
-const PIECE: usize = 64 << 10;
+/// How long a defragmentation waits for the newest entries.
+const CATCH_UP: Duration = Duration::from_secs(2);
 
 /// The `Maintenance` service of a member.
 pub struct MaintenanceService {
@@ -34,93 +48,26 @@ pub struct MaintenanceService {
 }
 
 impl MaintenanceService {
-    /// Creates the service for this member. The service keeps a temporary copy of the data in
-    /// `directory` while it sends a snapshot to a client.
+    /// Creates the service for this member, whose data is in `directory`.
     pub fn new(member: Member, directory: impl Into<PathBuf>) -> Self {
         let directory = directory.into();
         MaintenanceService { member, directory }
     }
-}
 
-/// The active alarms.
-pub fn alarms(records: &Records) -> Vec<pb::AlarmMember> {
-    records.get(ALARMS).map_or_else(Vec::new, decode)
-}
-
-/// Whether an alarm says that a member has no space left.
-pub fn has_no_space(records: &Records) -> bool {
-    let is_space = |alarm: &pb::AlarmMember| alarm.alarm() == pb::AlarmType::Nospace;
-    alarms(records).iter().any(is_space)
-}
-
-fn decode(record: &Bytes) -> Vec<pb::AlarmMember> {
-    // Decoding should not fail, because all members encode this record in the same way.
-    pb::AlarmResponse::decode(record.clone()).map_or_else(|_| Vec::new(), |list| list.alarms)
-}
-
-/// Activates or deactivates an alarm. Returns whether that changed anything.
-async fn set_alarm(member: &Member, alarm: pb::AlarmMember, is_on: bool) -> Result<bool, Status> {
-    let mut has_changed = false;
-    member
-        .update(ALARMS, |record| {
-            let mut alarms = record.map_or_else(Vec::new, decode);
-            has_changed = alarms.contains(&alarm) != is_on;
-            alarms.retain(|other| *other != alarm);
-            if is_on {
-                alarms.push(alarm);
-            }
-            let list = pb::AlarmResponse {
-                header: None,
-                alarms,
-            };
-            Ok(Some(list.encode_to_vec().into()).filter(|record: &Bytes| !record.is_empty()))
-        })
-        .await?;
-    Ok(has_changed)
-}
-
-/// Writes a backup to an unnamed temporary file, and returns the file and its size.
-fn write(image: Image, directory: &std::path::Path) -> io::Result<(std::fs::File, u64)> {
-    let file = tempfile::tempfile_in(directory)?;
-    let mut writer = io::BufWriter::with_capacity(1 << 20, file);
-    backup::write(image, &mut writer)?;
-    let mut file = writer
-        .into_inner()
-        .map_err(io::IntoInnerError::into_error)?;
-    let size = file.stream_position()?;
-    file.rewind()?;
-    Ok((file, size))
-}
-
-/// Sends a file in pieces, and then its SHA-256. Ends early if the client is gone.
-fn send(
-    mut file: std::fs::File,
-    size: u64,
-    header: pb::ResponseHeader,
-    client: &mpsc::Sender<Result<pb::SnapshotResponse, Status>>,
-) -> io::Result<()> {
-    let mut hash = Sha256::new();
-    let mut remaining = size;
-    let answer = |remaining_bytes, blob| {
-        client.blocking_send(Ok(pb::SnapshotResponse {
-            header: Some(header),
-            remaining_bytes,
-            blob,
-            version: String::new(),
-        }))
-    };
-    while remaining > 0 {
-        let length = usize::try_from(remaining).map_or(PIECE, |remaining| remaining.min(PIECE));
-        let mut piece = vec![0; length];
-        file.read_exact(&mut piece)?;
-        hash.update(&piece);
-        remaining -= length as u64;
-        if answer(remaining, piece.into()).is_err() {
-            return Ok(());
-        }
+    /// The applied state, even if the member does not serve it. An operator needs its revision,
+    /// size and hash to examine such a member.
+    fn view(&self) -> Result<ch14_key_value_store::View, Status> {
+        let view = self.member.reader().view();
+        view.map_err(|error| problem::broken(&error))
     }
-    let _ = answer(0, Bytes::copy_from_slice(&hash.finalize()));
-    Ok(())
+}
+
+/// Runs `work` on a thread that may block.
+async fn blocking<T: Send + 'static>(
+    work: impl FnOnce() -> T + Send + 'static,
+) -> Result<T, Status> {
+    let result = tokio::task::spawn_blocking(work).await;
+    result.map_err(|error| Status::internal(format!("etcdserver: {error}")))
 }
 
 #[tonic::async_trait]
@@ -145,22 +92,23 @@ impl Maintenance for MaintenanceService {
         let alarms = match AlarmAction::try_from(request.action) {
             Ok(AlarmAction::Get) => {
                 self.member.catch_up().await?;
-                let mut alarms = alarms(&self.member.records());
+                let mut alarms = alarm::reported(&self.member);
                 alarms.retain(wanted);
                 alarms
             }
             Ok(AlarmAction::Activate) if is_known => {
-                set_alarm(&self.member, alarm, true).await?;
+                alarm::raise(&self.member, alarm).await?;
                 vec![alarm]
             }
             Ok(AlarmAction::Deactivate) if is_known => {
-                let was_on = set_alarm(&self.member, alarm, false).await?;
+                space::recheck_quota(&self.member);
+                let was_on = alarm::clear(&self.member, alarm).await?;
                 Vec::from_iter(was_on.then_some(alarm))
             }
             // Ignore unknown actions and alarm types, as etcd does.
             _ => Vec::new(),
         };
-        let revision = self.member.local_view()?.revision();
+        let revision = self.view()?.revision();
         Ok(Response::new(pb::AlarmResponse {
             header: Some(self.member.header(revision)),
             alarms,
@@ -173,13 +121,13 @@ impl Maintenance for MaintenanceService {
     ) -> Result<Response<pb::StatusResponse>, Status> {
         let status = self.member.node().status().await;
         let status = status.ok_or_else(|| Status::unavailable("etcdserver: server stopped"))?;
-        let view = self.member.local_view()?;
+        let view = self.view()?;
         let (total, used) = view.size().map_err(|error| problem::broken(&error))?;
         let no_leader = status
             .leader
             .is_none()
             .then(|| "etcdserver: no leader".to_owned());
-        let alarms = alarms(&self.member.records());
+        let alarms = alarm::reported(&self.member);
         let alarms = alarms.iter().map(|alarm| {
             format!(
                 "memberID:{} alarm:{} ",
@@ -187,6 +135,7 @@ impl Maintenance for MaintenanceService {
                 alarm.alarm().as_str_name()
             )
         });
+        let fault = self.member.watchdog().fault().map(|it| it.to_string());
         Ok(Response::new(pb::StatusResponse {
             header: Some(self.member.header(view.revision())),
             version: VERSION.to_owned(),
@@ -197,16 +146,38 @@ impl Maintenance for MaintenanceService {
             raft_term: status.term,
             raft_applied_index: status.applied,
             is_learner: !status.voters.contains(&status.id),
-            errors: no_leader.into_iter().chain(alarms).collect(),
+            errors: no_leader.into_iter().chain(alarms).chain(fault).collect(),
+            db_size_quota: space::quota(&self.member).map_or(-1, u64::cast_signed),
             ..pb::StatusResponse::default()
         }))
     }
 
-    /// The store reuses free space by itself, so there is nothing to do.
+    /// Returns the unused space in this member's store to the file system.
     async fn defragment(
         &self,
         _: Request<pb::DefragmentRequest>,
     ) -> Result<Response<pb::DefragmentResponse>, Status> {
+        // The compaction that this call follows may have gone through another member. Without a
+        // majority, free what can be freed.
+        let _ = tokio::time::timeout(CATCH_UP, self.member.catch_up()).await;
+        self.member.check_again()?;
+        // Hashes keep the file busy, so wait for them. This also admits only one call at a time.
+        let scans = Arc::clone(&self.member.watchdog().scans);
+        let slots = scans.acquire_many_owned(watchdog::SCANS).await;
+        let (member, directory) = (self.member.clone(), self.directory.clone());
+        let defragmented = blocking(move || {
+            let _slots = slots;
+            space::defragment(&member, &directory)
+        });
+        defragmented.await?.map_err(|error| {
+            tracing::warn!("cannot defragment the store: {error}");
+            let why = format!("etcdserver: cannot defragment the store: {error}");
+            match error.kind() {
+                io::ErrorKind::ResourceBusy => Status::unavailable(why),
+                io::ErrorKind::StorageFull => Status::resource_exhausted(why),
+                _ => problem::broken(&error),
+            }
+        })?;
         Ok(Response::new(pb::DefragmentResponse::default()))
     }
 
@@ -226,17 +197,20 @@ impl Maintenance for MaintenanceService {
         &self,
         request: Request<pb::HashKvRequest>,
     ) -> Result<Response<pb::HashKvResponse>, Status> {
-        let view = self.member.local_view()?;
+        let watchdog = self.member.watchdog();
+        let slot = watchdog.admit(&watchdog.scans, "hashes").await?;
+        self.member.check_again()?;
+        let view = self.view()?;
         let now = view.revision();
         let compact_revision = view.compacted().unwrap_or(-1);
         let revision = Some(request.into_inner().revision).filter(|revision| *revision > 0);
         let hash_revision = revision.unwrap_or(now);
-        // This reads all keys, so run it on a separate thread.
-        let hash = tokio::task::spawn_blocking(move || view.hash(hash_revision));
-        let hash = hash
-            .await
-            .map_err(|error| Status::internal(error.to_string()))?;
-        let hash = hash.map_err(|error| problem::broken(&error))?;
+        // The thread keeps the slot, because it goes on if the client gives up.
+        let hash = blocking(move || {
+            let _slot = slot;
+            view.hash(hash_revision)
+        });
+        let hash = hash.await?.map_err(|error| problem::broken(&error))?;
         Ok(Response::new(pb::HashKvResponse {
             header: Some(self.member.header(now)),
             hash: hash.map_err(problem::refused)?,
@@ -251,32 +225,30 @@ impl Maintenance for MaintenanceService {
         &self,
         _: Request<pb::SnapshotRequest>,
     ) -> Result<Response<Self::SnapshotStream>, Status> {
-        let image = self.member.node().read(|state| {
-            let image = state.image();
-            image.map(|image| (image, state.reader()))
+        let watchdog = self.member.watchdog();
+        let slot = watchdog.admit(&watchdog.backups, "backups").await?;
+        let images = self.member.node().read(|state| {
+            let revision = state.reader().view()?.revision();
+            io::Result::Ok((state.image()?, state.image()?, revision))
         });
-        let (image, reader) = image
-            .await
-            .map_err(problem::failed)?
-            .map_err(|error| problem::broken(&error))?;
+        let images = images.await.map_err(problem::failed)?;
+        let (to_measure, to_send, revision) = images.map_err(|error| problem::broken(&error))?;
         // The image contains password hashes. So check again whether the client needs a token:
         // authentication may have been enabled since the request was accepted.
         self.member.check_again()?;
-        let revision = reader
-            .view()
-            .map_err(|error| problem::broken(&error))?
-            .revision();
+        let write = move |client: &mut transfer::Outlet| {
+            let _slot = slot;
+            client.measure(|to| backup::stream(to_measure, to))?;
+            backup::stream(to_send, client)
+        };
+        let member = self.member.clone();
+        let on_failure = move |status: &Status| {
+            let failures = &member.watchdog().failed_backups;
+            failures.fetch_add(1, Ordering::Relaxed);
+            tracing::warn!("a backup has failed: {}", status.message());
+        };
         let header = self.member.header(revision);
-        let directory = self.directory.clone();
-        let (client, answers) = mpsc::channel(4);
-        tokio::task::spawn_blocking(move || {
-            let sent =
-                write(image, &directory).and_then(|(file, size)| send(file, size, header, &client));
-            if let Err(error) = sent {
-                let _ = client.blocking_send(Err(problem::broken(&error)));
-            }
-        });
-        Ok(Response::new(ReceiverStream::new(answers)))
+        Ok(Response::new(transfer::start(header, write, on_failure)))
     }
 
     async fn move_leader(

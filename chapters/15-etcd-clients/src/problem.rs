@@ -7,6 +7,8 @@ use ch14_key_value_store::api;
 use raft_node::Reason;
 use tonic::Status;
 
+use crate::maintenance::Fault;
+
 /// The maximum size of a request that changes the state, in bytes.
 pub const MAX_REQUEST: usize = 1_572_864;
 
@@ -33,6 +35,17 @@ pub fn stopped() -> Status {
 /// The `NOSPACE` alarm is active: a member has no space left.
 pub fn no_space() -> Status {
     Status::resource_exhausted("etcdserver: mvcc: database space exceeded")
+}
+
+/// The `CORRUPT` alarm is active.
+pub fn corrupt() -> Status {
+    Status::data_loss("etcdserver: corrupt cluster")
+}
+
+/// This member does not trust its own data. Unlike [`corrupt`], this status makes clients try
+/// another member.
+pub(crate) fn faulty(fault: &Fault) -> Status {
+    Status::unavailable(format!("etcdserver: corrupt member: {fault}"))
 }
 
 /// A range request has an unknown sort order or sort target.
@@ -108,7 +121,11 @@ pub fn broken(error: &io::Error) -> Status {
         return stopped();
     }
     tracing::error!("cannot read the store: {error}");
-    Status::internal(format!("etcdserver: cannot read the store: {error}"))
+    let why = format!("etcdserver: cannot read the store: {error}");
+    if error.kind() == io::ErrorKind::InvalidData {
+        return Status::data_loss(why);
+    }
+    Status::internal(why)
 }
 
 /// The state machine returned the wrong kind of output for a command.

@@ -10,7 +10,7 @@ use crate::election::ElectionService;
 use crate::kv::KvService;
 use crate::lease::LeaseService;
 use crate::lock::LockService;
-use crate::maintenance::MaintenanceService;
+use crate::maintenance::{self, Gate, MaintenanceService};
 use crate::member::Member;
 use crate::proto::etcdserverpb::auth_server::AuthServer;
 use crate::proto::etcdserverpb::cluster_server::ClusterServer;
@@ -25,9 +25,10 @@ use crate::watch::{Hub, Limits, WatchService};
 /// The maximum size of a request, in bytes.
 const LIMIT: usize = 2 << 20;
 
-/// Returns all services. While a client receives a snapshot, `directory` contains a copy of the
-/// data.
+/// Returns all services of the member whose data is in `directory`, and starts the member's
+/// [`Watchdog`](maintenance::Watchdog).
 pub fn services(member: &Member, directory: &Path) -> Routes {
+    maintenance::start(member, directory);
     // One hub follows the store for the watches, locks and elections of all clients.
     let hub = Hub::start(member.reader().clone(), Limits::default());
     let auth = Auth::new(member.clone());
@@ -38,17 +39,27 @@ pub fn services(member: &Member, directory: &Path) -> Routes {
     let election = ElectionService::with_hub(member.clone(), hub);
     let cluster = ClusterService::new(member.clone());
     let maintenance = MaintenanceService::new(member.clone(), directory);
+    let watch = WatchServer::new(guard(&auth, watch)).max_decoding_message_size(LIMIT);
+    let lease = LeaseServer::new(guard(&auth, lease)).max_decoding_message_size(LIMIT);
+    let lock = LockServer::new(guard(&auth, lock)).max_decoding_message_size(LIMIT);
+    let election = ElectionServer::new(guard(&auth, election)).max_decoding_message_size(LIMIT);
+    let maintenance = MaintenanceServer::new(guard(&auth, maintenance));
+    let maintenance = maintenance.max_decoding_message_size(LIMIT);
+    // An operator needs these calls to replace a faulty member.
+    let cluster = ClusterServer::new(guard(&auth, cluster)).max_decoding_message_size(LIMIT);
+    // These calls are short and frequent, and `Member` already checks each read and write. So they
+    // need no gate.
+    let kv = KvServer::new(guard(&auth, kv)).max_decoding_message_size(LIMIT);
+    let auth = AuthServer::new(AuthService::new(auth)).max_decoding_message_size(LIMIT);
     Routes::default()
-        .add_service(KvServer::new(guard(&auth, kv)).max_decoding_message_size(LIMIT))
-        .add_service(WatchServer::new(guard(&auth, watch)).max_decoding_message_size(LIMIT))
-        .add_service(LeaseServer::new(guard(&auth, lease)).max_decoding_message_size(LIMIT))
-        .add_service(LockServer::new(guard(&auth, lock)).max_decoding_message_size(LIMIT))
-        .add_service(ElectionServer::new(guard(&auth, election)).max_decoding_message_size(LIMIT))
-        .add_service(ClusterServer::new(guard(&auth, cluster)).max_decoding_message_size(LIMIT))
-        .add_service(
-            MaintenanceServer::new(guard(&auth, maintenance)).max_decoding_message_size(LIMIT),
-        )
-        .add_service(AuthServer::new(AuthService::new(auth)).max_decoding_message_size(LIMIT))
+        .add_service(kv)
+        .add_service(cluster)
+        .add_service(Gate::new(member, watch))
+        .add_service(Gate::new(member, lease))
+        .add_service(Gate::new(member, lock))
+        .add_service(Gate::new(member, election))
+        .add_service(Gate::new(member, maintenance))
+        .add_service(Gate::new(member, auth))
 }
 
 fn guard<S>(auth: &Auth, service: S) -> Guard<S> {

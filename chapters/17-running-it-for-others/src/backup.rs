@@ -4,9 +4,10 @@
 //! disk.
 
 use std::fmt;
+use std::fs;
 use std::io::{self, BufRead};
 use std::path::Path;
-use std::time::UNIX_EPOCH;
+use std::time::{Duration, UNIX_EPOCH};
 
 use ch14_key_value_store::api::{Keys, Range, Revision};
 use ch14_key_value_store::{bump_revision, snapshot_revision};
@@ -14,6 +15,19 @@ use ch15_etcd_clients::backup;
 use ch15_etcd_clients::state::State;
 use raft_node::Machine;
 use raft_node::offline::{self, Reach};
+
+/// A file that marks a directory as the target of a restore in progress.
+const RESTORING: &str = "restoring";
+
+/// The file that a restore writes last. With it, the directory contains a member.
+const VOTE: &str = "vote";
+
+/// The first revision that some clients cannot handle: Lua's JSON library keeps 14 digits.
+pub(crate) const LONG_REVISION: Revision = 100_000_000_000_000;
+
+/// The time from which default revisions count: the start of 2025, as Unix time. They stay below
+/// [`LONG_REVISION`] until 2056.
+const REVISION_EPOCH: Duration = Duration::from_secs(1_735_689_600);
 
 /// What a backup contains.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -64,17 +78,22 @@ pub fn verify(file: &Path, scratch: &Path) -> io::Result<Summary> {
 }
 
 /// Restores the backup `file` into `directory`, as the first member of a new cluster. Adds `bump`
-/// to the revision, as [`bump_revision`] describes. If `bump` is `None`, the revision becomes the
-/// current Unix time in microseconds. `scratch` is an empty directory for temporary files.
+/// to the revision, as [`bump_revision`] describes. If `bump` is `None`, the revision is derived
+/// from the clock, so that it exceeds those that clients have seen. `scratch` is an empty directory
+/// for temporary files.
 ///
 /// # Errors
-/// Fails if the file is damaged, or if `directory` is not empty.
+/// Fails if the file is damaged, or if `directory` is not empty. A failure leaves no files in
+/// `directory`, and a restore that was interrupted can be repeated.
 pub fn restore(
     file: &Path,
     directory: &Path,
     bump: Option<u64>,
     scratch: &Path,
 ) -> io::Result<Summary> {
+    if directory.join(RESTORING).exists() && !directory.join(VOTE).exists() {
+        discard(directory)?;
+    }
     let mut files = directory.read_dir().into_iter().flatten().flatten();
     if files.any(|file| file.file_name() != "lost+found") {
         let why = format!(
@@ -85,32 +104,86 @@ pub fn restore(
     }
     let state = unpack(file, bump, scratch)?;
     let summary = Summary::of(&state)?;
+    let is_new = !directory.exists();
     crate::system::create_private(directory)?;
-    backup::create_member(state, directory).map_err(io::Error::other)?;
-    Ok(summary)
+    // This fails if another restore has begun meanwhile, whose files must stay.
+    let marker = fs::File::create_new(directory.join(RESTORING)).map(drop);
+    let created = marker.and_then(|()| create_member(state, directory));
+    if created.is_err() && is_new {
+        let _ = fs::remove_dir(directory);
+    }
+    created.map(|()| summary)
+}
+
+/// Writes the member into a directory that contains only [`RESTORING`], or leaves it empty.
+fn create_member(state: State, directory: &Path) -> io::Result<()> {
+    if let Err(why) = backup::create_member(state, directory) {
+        let _ = discard(directory);
+        return Err(io::Error::other(why));
+    }
+    fs::remove_file(directory.join(RESTORING))
+}
+
+/// Deletes the files of an unfinished restore. The marker goes last, so this can be repeated.
+fn discard(directory: &Path) -> io::Result<()> {
+    for file in directory.read_dir()? {
+        let file = file?;
+        let name = file.file_name().to_string_lossy().into_owned();
+        let kind = name.rsplit('.').next().unwrap_or_default();
+        let is_ours = ["tmp", "log", "snapshot"].contains(&kind)
+            || [VOTE, "peers.txt", "lock"].contains(&&*name);
+        if is_ours {
+            fs::remove_file(file.path())?;
+        }
+    }
+    fs::remove_file(directory.join(RESTORING))
 }
 
 fn unpack(file: &Path, bump: Option<u64>, scratch: &Path) -> io::Result<State> {
     let mut image = backup::open(file)?;
     let revision = snapshot_revision(image.fill_buf()?)?;
-    let mut image = bump_revision(image, bump.map_or_else(|| bump_to_now(revision), Ok)?)?;
-    let (empty, _) = State::open(scratch)?;
-    empty.restore_over(&mut image)
+    let now = UNIX_EPOCH.elapsed().unwrap_or_default();
+    let bump = bump.map_or_else(|| default_bump(revision, now), Ok)?;
+    let mut image = bump_revision(image, bump)?;
+    let unpacked = State::open(scratch).and_then(|(empty, _)| empty.restore_over(&mut image));
+    unpacked.map_err(|error| match error.kind() {
+        io::ErrorKind::InvalidData | io::ErrorKind::UnexpectedEof => error,
+        kind => io::Error::new(
+            kind,
+            format!(
+                "cannot unpack it in {}: {error}. Set TMPDIR to a directory with more space",
+                scratch.display()
+            ),
+        ),
+    })
 }
 
-/// Returns the amount that raises `revision` to the current Unix time in microseconds. No cluster
-/// averages a million writes a second, so the new revision is higher than every revision used so
-/// far. With a fixed bump, two clusters restored from the same backup would start at the same
-/// revision, so the second cluster would reuse revisions.
-fn bump_to_now(revision: Revision) -> io::Result<u64> {
-    let now = UNIX_EPOCH.elapsed().unwrap_or_default().as_micros();
-    let bump = u64::try_from(now.cast_signed() - i128::from(revision));
-    bump.map_err(|_| {
-        io::Error::other(
-            "the backup's revision is higher than the current Unix time in microseconds. Check the \
-             clock, or pass --bump-revision",
-        )
-    })
+/// Returns the amount to add to `revision` at the Unix time `now`.
+///
+/// The new revision is the time since [`REVISION_EPOCH`] in units of 10 µs. No cluster averages
+/// 100 000 writes a second, so it is higher than every revision used so far. With a fixed bump, two
+/// clusters restored from the same backup would start at the same revision, so the second cluster
+/// would reuse revisions.
+fn default_bump(revision: Revision, now: Duration) -> io::Result<u64> {
+    let since_epoch = now.saturating_sub(REVISION_EPOCH);
+    let ticks = Revision::try_from(since_epoch.as_micros() / 10).unwrap_or(Revision::MAX);
+    if ticks == 0 {
+        return Err(io::Error::other(
+            "the clock shows a date before 2025. Correct it, or pass --bump-revision",
+        ));
+    }
+    let microseconds = Revision::try_from(now.as_micros()).unwrap_or(Revision::MAX);
+    let bump = if revision < ticks {
+        ticks - revision
+    } else if (LONG_REVISION..microseconds).contains(&revision) {
+        // An earlier release set the revision to the Unix time in microseconds. It may have done so
+        // again since this backup was taken.
+        microseconds - revision
+    } else {
+        // `--bump-revision` has put this cluster ahead of the clock.
+        ticks
+    };
+    Ok(bump.cast_unsigned())
 }
 
 /// Creates the backup `file` from the directory of a stopped member. The backup reflects every
@@ -126,11 +199,12 @@ pub fn salvage(directory: &Path, file: &Path, scratch: &Path) -> io::Result<(Sum
             file.display()
         )));
     }
-    let salvaged = offline::salvage(directory, |state: &State, reach| {
+    let salvaged = offline::salvage_in(directory, scratch, |state: &State, reach| {
         let mut unfinished = tempfile::NamedTempFile::new_in(scratch)?;
         backup::save(state.image()?, unfinished.as_file_mut())?;
+        let summary = Summary::of(state)?;
         unfinished.persist_noclobber(file)?;
-        Ok((Summary::of(state)?, reach))
+        Ok((summary, reach))
     });
     salvaged.map_err(io::Error::other)?
 }

@@ -52,7 +52,7 @@ pub(super) enum Command {
         data_dir: PathBuf,
 
         /// Add this to the revision and compact the history. 0 keeps both unchanged. By default, the
-        /// revision becomes the Unix time in microseconds, so clients never see it go back
+        /// revision is derived from the clock, so clients never see it go back
         #[arg(long, value_name = "N")]
         bump_revision: Option<u64>,
     },
@@ -94,8 +94,13 @@ impl Command {
                 let what = format!("restore {}", file.display());
                 work(what, &std::env::temp_dir(), move |scratch| {
                     let summary = backup::restore(&file, &data_dir, bump_revision, scratch)?;
+                    let note = if summary.revision >= backup::LONG_REVISION {
+                        "\nClients that keep only 14 digits, such as APISIX, cannot use this revision."
+                    } else {
+                        ""
+                    };
                     Ok(format!(
-                        "Restored {summary}.\n\
+                        "Restored {summary}.{note}\n\
                          Start this member first. Then let the others join it with empty directories."
                     ))
                 }).await

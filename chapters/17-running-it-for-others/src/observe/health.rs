@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
+use ch15_etcd_clients::maintenance::is_corrupt;
 use ch15_etcd_clients::member::Member;
 use tokio::time::timeout;
 
@@ -22,8 +23,11 @@ pub(super) async fn live(member: &Member) -> Result<(), &'static str> {
     }
 }
 
-/// Checks that a linearizable read succeeds.
+/// Checks that the data can be trusted, and that a linearizable read succeeds.
 pub(super) async fn ready(member: &Member) -> Result<(), &'static str> {
+    if member.watchdog().fault().is_some() || is_corrupt(&member.records()) {
+        return Err("the CORRUPT alarm is active");
+    }
     if member.leader().borrow().is_none() {
         return Err("the member has no leader");
     }

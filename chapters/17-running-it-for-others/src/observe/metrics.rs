@@ -45,6 +45,12 @@ pub(super) async fn page(monitor: &Monitor, member: &Member) -> String {
             failure_tolerance(&status),
         );
     }
+    let name = "raft_kv_background_failures_total";
+    let help = "How often work has failed that the member can postpone, such as a snapshot.";
+    page.begin(name, "counter", help);
+    for (work, count) in member.node().failures().counts() {
+        page.sample(name, &format!("work=\"{work}\""), count);
+    }
     monitor.requests.write(&mut page);
     write_tls(&mut page, &monitor.ports);
     page.into_text()
@@ -78,9 +84,18 @@ fn failure_tolerance(status: &Status) -> isize {
 fn resources(directory: &Path) -> Page {
     let mut page = Page::default();
     if let Ok(files) = fs::read_dir(directory) {
-        let sizes = files.filter_map(|file| Some(file.ok()?.metadata().ok()?.len()));
-        let help = "The size of the files in the data directory.";
-        page.single("raft_kv_data_bytes", "gauge", help, sizes.sum::<u64>());
+        let (mut all, mut log) = (0, 0);
+        for path in files.flatten().map(|file| file.path()) {
+            let size = fs::metadata(&path).map_or(0, |file| allocated(&file));
+            all += size;
+            if path.extension().is_some_and(|extension| extension == "log") {
+                log += size;
+            }
+        }
+        let help = "The disk space that the files in the data directory take.";
+        page.single("raft_kv_data_bytes", "gauge", help, all);
+        let help = "The disk space that the Raft log takes.";
+        page.single("raft_kv_log_bytes", "gauge", help, log);
     }
     if let Ok(free) = fs4::available_space(directory) {
         let help = "The free space on the disk of the data directory.";
@@ -91,6 +106,14 @@ fn resources(directory: &Path) -> Page {
         page.single("process_open_fds", "gauge", help, open.count());
     }
     page
+}
+
+/// The bytes that a file takes on the disk. The store's file may have holes.
+fn allocated(file: &fs::Metadata) -> u64 {
+    #[cfg(unix)]
+    return std::os::unix::fs::MetadataExt::blocks(file) * 512;
+    #[cfg(not(unix))]
+    file.len()
 }
 
 fn write_tls(page: &mut Page, ports: &[Connections]) {

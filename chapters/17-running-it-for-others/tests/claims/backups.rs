@@ -1,11 +1,17 @@
 //! Backups, and what can be recovered after losing a majority.
 
 use std::fs;
+use std::process::Command;
+use std::time::UNIX_EPOCH;
 
 use ch15_etcd_clients::proto::etcdserverpb::maintenance_client::MaintenanceClient;
 use ch15_etcd_clients::proto::etcdserverpb::{HashKvRequest, SnapshotRequest};
 
-use crate::support::{Member, Sandbox};
+use tonic::Code;
+
+use crate::small_disk::SmallDisk;
+use crate::space::fill;
+use crate::support::{Member, PROGRAM, Sandbox, output, until};
 
 /// Does what `etcdctl snapshot save` does.
 pub(crate) async fn snapshot(member: &Member) -> Vec<u8> {
@@ -131,4 +137,122 @@ async fn salvage_keeps_what_the_survivor_has_and_loses_the_rest() {
     a.spawn();
     c.start().await;
     assert_eq!(c.all_at(0).await.unwrap().count, 11);
+}
+
+fn restored_revision(sandbox: &Sandbox, arguments: &str) -> u128 {
+    let report = sandbox.run(&format!("restore {arguments}")).unwrap();
+    let (_, rest) = report.split_once("revision ").unwrap();
+    rest.split_once(',').unwrap().0.parse().unwrap()
+}
+
+#[tokio::test]
+async fn a_restored_revision_has_at_most_14_digits_unless_clients_have_seen_more() {
+    let sandbox = Sandbox::new();
+    let member = sandbox.member("a", "").await;
+    fs::write(sandbox.path("backup"), snapshot(&member).await).unwrap();
+    assert!(restored_revision(&sandbox, "backup --data-dir short") < 10_u128.pow(14));
+
+    let now = || UNIX_EPOCH.elapsed().unwrap().as_micros();
+    // The previous release restored to the Unix time in microseconds.
+    for (name, bump) in [("ahead", 5 * 10_u128.pow(13)), ("released", now())] {
+        let arguments = format!("backup --data-dir {name}.etcd --bump-revision {bump}");
+        restored_revision(&sandbox, &arguments);
+        let member = sandbox.member(name, "").await;
+        fs::write(sandbox.path(name), snapshot(&member).await).unwrap();
+        let seen = u128::try_from(member.put("a", "b").await).unwrap();
+        let seen = if name == "released" { now() } else { seen };
+        let new = restored_revision(&sandbox, &format!("{name} --data-dir {name}.new"));
+        assert!(new > seen, "{name}");
+        assert_eq!(new < 10_u128.pow(14), name == "ahead");
+    }
+}
+
+#[tokio::test]
+async fn a_backup_needs_no_space_on_the_data_disk() {
+    let sandbox = Sandbox::new();
+    let Some(disk) = SmallDisk::new(&sandbox.path("disk"), 400) else {
+        return;
+    };
+    let member = sandbox.member("a", "--data-dir disk/a").await;
+    fill(&member, 6).await;
+    disk.leave_free(1 << 20);
+    fs::write(sandbox.path("backup"), snapshot(&member).await).unwrap();
+    assert!(sandbox.run("verify backup").unwrap().contains("6 keys"));
+}
+
+#[tokio::test]
+async fn stalled_backups_are_limited_and_ended() {
+    let sandbox = Sandbox::new();
+    let member = sandbox.member("a", "").await;
+    // This is more than the buffers between the member and a client hold.
+    fill(&member, 8).await;
+    let begin = async || {
+        let mut client = MaintenanceClient::new(member.channel());
+        client.snapshot(SnapshotRequest {}).await
+    };
+    let mut stalled = Vec::new();
+    for _ in 0..4 {
+        stalled.push(begin().await.unwrap().into_inner());
+    }
+    assert_eq!(begin().await.unwrap_err().code(), Code::ResourceExhausted);
+    member.logged("too many backups").await;
+    member.put("a", "b").await;
+
+    until("the end of the stalled backups", async || {
+        let failures = member.metric("raft_kv_backup_failures_total").await;
+        (failures == Some(4.0)).then_some(())
+    })
+    .await;
+    fs::write(sandbox.path("backup"), snapshot(&member).await).unwrap();
+    assert!(sandbox.run("verify backup").unwrap().contains("9 keys"));
+    let status = loop {
+        match stalled[0].message().await {
+            Ok(piece) => assert_ne!(piece.expect("no regular end").blob.len(), 32),
+            Err(status) => break status,
+        }
+    };
+    assert!(status.message().contains("too slowly"), "{status}");
+}
+
+#[tokio::test]
+async fn a_restore_that_runs_out_of_space_leaves_nothing_and_can_be_repeated() {
+    let sandbox = Sandbox::new();
+    let Some(disk) = SmallDisk::new(&sandbox.path("disk"), 100) else {
+        return;
+    };
+    let member = sandbox.member("a", "").await;
+    fill(&member, 3).await;
+    let backup = snapshot(&member).await;
+    fs::write(sandbox.path("backup"), &backup).unwrap();
+    let run = |scratch: &str, arguments: &str| {
+        let mut command = Command::new(PROGRAM);
+        command.current_dir(sandbox.path(""));
+        command.env("TMPDIR", sandbox.path(scratch));
+        output(command.args(arguments.split(' ')))
+    };
+    let restore = "restore backup --data-dir disk/new";
+    // With the first amount, the snapshot fits but the log does not.
+    for (free, scratch, command, cause) in [
+        (backup.len() + 16_000, "", restore, "No space"),
+        (1 << 20, "", restore, "No space"),
+        (1 << 20, "disk", restore, "TMPDIR"),
+        (1 << 20, "disk", "verify backup", "TMPDIR"),
+    ] {
+        disk.leave_free(free as u64);
+        let why = run(scratch, command).unwrap_err();
+        assert!(why.contains(cause), "{command}: {why}");
+        let files = fs::read_dir(sandbox.path("disk")).unwrap();
+        let files: Vec<_> = files.map(|file| file.unwrap().file_name()).collect();
+        assert_eq!(files, ["ballast"], "{command}");
+    }
+    disk.release();
+
+    // This is what `kill -9` leaves.
+    fs::create_dir(sandbox.path("disk/new")).unwrap();
+    for name in ["disk/new/restoring", "disk/new/snapshot.tmp"] {
+        fs::write(sandbox.path(name), "").unwrap();
+    }
+    run("", restore).unwrap();
+    let new = sandbox.member("new", "--data-dir disk/new").await;
+    assert_eq!(new.all_at(0).await.map(|all| all.count).ok(), Some(3));
 }

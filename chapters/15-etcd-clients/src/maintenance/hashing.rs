@@ -1,0 +1,259 @@
+//! Hashes the data of all members at the same entry of the log.
+//!
+//! A member begins a *round* by changing a record. When a member applies that entry, it notes its
+//! revision. It then hashes its data at this revision in the background, and publishes the result
+//! in another record. The leader begins rounds periodically, and every member begins one when it
+//! starts. [`quarantine`](super::quarantine) compares the results.
+
+use std::io;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Weak};
+use std::time::Duration;
+
+use bytes::Bytes;
+use ch14_key_value_store::api::{LeaseId, Revision};
+use ch14_key_value_store::{Reader, Store};
+use serde::{Deserialize, Serialize};
+use sha2::{Digest as _, Sha256};
+use tokio::time::{Instant, sleep, timeout};
+use tonic::Status;
+
+use super::records::{self, HASH, ROUND};
+use super::{Options, blocking};
+use crate::lease::random_id;
+use crate::member::{Member, Shared};
+use crate::problem;
+use crate::state::{Extra, Records};
+
+/// How often a member checks whether a round is due.
+const TICK: Duration = Duration::from_millis(500);
+
+/// The shortest default interval between rounds.
+const BUSY_INTERVAL: Duration = Duration::from_secs(60);
+
+/// The default interval while no key changes.
+const IDLE_INTERVAL: Duration = Duration::from_secs(3600);
+
+/// By default, the pause between rounds is at least this many times as long as a hash takes.
+const PAUSE_FACTOR: u32 = 100;
+
+/// How much longer the leader waits if a member has not answered the previous round.
+const GRACE: Duration = Duration::from_secs(60);
+
+/// The minimum interval between the rounds that a member begins for its own sake.
+const RETRY: Duration = Duration::from_secs(10);
+
+/// The part of the replicated state's memory that belongs to the comparison. It is not saved, and
+/// a snapshot resets it.
+#[derive(Debug, Default)]
+pub(crate) struct Checkpoint {
+    latest: Option<Arc<Captured>>,
+    is_faulty: AtomicBool,
+}
+
+/// The state at the entry that began a round.
+#[derive(Debug)]
+struct Captured {
+    revision: Revision,
+    records: Records,
+    leases: Vec<LeaseId>,
+}
+
+impl Checkpoint {
+    /// Notes the state if `change`, which has just been applied, begins a round.
+    pub(crate) fn capture(&mut self, change: &Extra, store: &Store, records: &Records) {
+        if change.changes.iter().any(|(name, _)| name == ROUND) {
+            let leases = store.reader().view().and_then(|view| view.leases());
+            self.latest = leases.ok().map(|leases| {
+                Arc::new(Captured {
+                    revision: store.revision(),
+                    records: records.clone(),
+                    leases,
+                })
+            });
+        }
+    }
+
+    /// Fails if the state is known to be wrong, and so must not be copied to another member.
+    pub(crate) fn check(&self) -> io::Result<()> {
+        if self.is_faulty.load(Ordering::Relaxed) {
+            return Err(io::Error::other("this member's data is known to be wrong"));
+        }
+        Ok(())
+    }
+
+    pub(super) fn set_faulty(&self, is_faulty: bool) {
+        self.is_faulty.store(is_faulty, Ordering::Relaxed);
+    }
+}
+
+/// The summary of a member's data. Members of different versions compare these, so the way to
+/// compute one must not change within a cluster version.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Digest {
+    pub(super) revision: Revision,
+    /// The hash that `etcdctl endpoint hashkv` prints for this revision.
+    pub(super) keys: u32,
+    /// The hash of the leases and the records, which include users and roles.
+    pub(super) other: [u8; 8],
+}
+
+/// The value of a [`HASH`] record, in JSON.
+#[derive(Serialize, Deserialize)]
+struct Report {
+    round: Bytes,
+    digest: Digest,
+}
+
+/// The answer of the member `id` to the current round.
+pub(super) fn digest_of(records: &Records, id: u64) -> Option<Digest> {
+    let report = records.get(&records::name(HASH, id))?;
+    let report: Report = serde_json::from_slice(report).ok()?;
+    (Some(&report.round) == records.get(ROUND)).then_some(report.digest)
+}
+
+impl Captured {
+    /// Reads every key. Returns `None` if the revision has been compacted meanwhile.
+    fn digest(&self, reader: &Reader) -> io::Result<Option<Digest>> {
+        let Ok(keys) = reader.view()?.hash(self.revision)? else {
+            return Ok(None);
+        };
+        let mut hash = Sha256::new();
+        for (name, value) in &self.records {
+            for part in [name.as_bytes(), value] {
+                hash.update((part.len() as u64).to_le_bytes());
+                hash.update(part);
+            }
+        }
+        for id in &self.leases {
+            hash.update(id.to_le_bytes());
+        }
+        let mut other = [0; 8];
+        other.copy_from_slice(&hash.finalize()[..8]);
+        Ok(Some(Digest {
+            revision: self.revision,
+            keys,
+            other,
+        }))
+    }
+}
+
+/// What a member remembers about the rounds.
+struct Rounds {
+    /// The last round that this member has dealt with.
+    handled: Option<Bytes>,
+    /// When that was, and the revision at that time.
+    ended: Instant,
+    revision: Revision,
+    /// How long the last hash took.
+    took: Duration,
+    /// When this member begins a round because its data has not been compared yet.
+    own_round: Option<Instant>,
+}
+
+/// Takes part in rounds until the member stops.
+pub(super) async fn run(member: Weak<Shared>) {
+    let mut rounds = Rounds {
+        handled: None,
+        ended: Instant::now(),
+        revision: 0,
+        took: Duration::ZERO,
+        own_round: Some(Instant::now()),
+    };
+    while let Some(member) = member.upgrade().map(Member::from) {
+        let Some(status) = member.node().status().await else {
+            return;
+        };
+        let mut records = member.watch_records();
+        records.mark_unchanged();
+        if status.members.len() > 1
+            && status.leader.is_some()
+            && let Err(status) = rounds.step(&member, &status).await
+        {
+            tracing::debug!("cannot compare hashes: {}", status.message());
+            sleep(TICK).await;
+        }
+        drop(member);
+        let _ = timeout(TICK, records.changed()).await;
+    }
+}
+
+impl Rounds {
+    async fn step(&mut self, member: &Member, status: &raft_node::Status) -> Result<(), Status> {
+        let is_wanted = self.own_round.is_some_and(|time| time <= Instant::now());
+        if is_wanted || member.is_leader() && self.is_due(member, status) {
+            begin(member).await?;
+            self.own_round = None;
+        }
+        if member.records().get(ROUND) != self.handled.as_ref() {
+            self.answer(member).await?;
+        }
+        Ok(())
+    }
+
+    fn is_due(&self, member: &Member, status: &raft_node::Status) -> bool {
+        let options = member.watchdog().options.borrow().clone();
+        let given = options.as_ref().and_then(Options::check_interval);
+        let is_idle = *member.reader().progress().borrow() == self.revision;
+        let default = if is_idle {
+            IDLE_INTERVAL
+        } else {
+            BUSY_INTERVAL
+        };
+        let interval = given.unwrap_or(default.max(self.took * PAUSE_FACTOR));
+        let Some(late) = self.ended.elapsed().checked_sub(interval) else {
+            return false;
+        };
+        // A new round would discard the work of the members that are still hashing.
+        let (records, mut members) = (member.records(), status.reachable.iter());
+        late >= GRACE || members.all(|id| digest_of(&records, *id).is_some())
+    }
+
+    async fn answer(&mut self, member: &Member) -> Result<(), Status> {
+        let slot = Arc::clone(&member.watchdog().scans).acquire_owned().await;
+        let seen = member.node().read_stale(|state| {
+            let round = state.records().borrow().get(ROUND).cloned();
+            (round, state.checkpoint().latest.clone())
+        });
+        let (round, captured) = seen.await.map_err(problem::failed)?;
+        let (reader, began) = (member.reader().clone(), Instant::now());
+        let digest = blocking(move || {
+            let _slot = slot;
+            captured.map_or(Ok(None), |captured| captured.digest(&reader))
+        });
+        let digest = digest.await?;
+        (self.ended, self.took) = (Instant::now(), began.elapsed());
+        match (digest, round.clone()) {
+            (Ok(Some(digest)), Some(round)) => {
+                self.revision = digest.revision;
+                let report = serde_json::to_vec(&Report { round, digest }).ok();
+                let name = records::name(HASH, member.id());
+                records::set(member, [(name, report.map(Bytes::from))]).await?;
+                member.watchdog().hashes.fetch_add(1, Ordering::Relaxed);
+                self.own_round = None;
+            }
+            (Err(error), _) if error.kind() != io::ErrorKind::NotConnected => {
+                tracing::error!("cannot hash the store: {error}");
+            }
+            // The round was part of a snapshot, or its revision is compacted.
+            _ => self.own_round = Some(Instant::now() + RETRY.max(self.took * PAUSE_FACTOR)),
+        }
+        self.handled = round;
+        Ok(())
+    }
+}
+
+/// Begins a round, and deletes the records about former members.
+async fn begin(member: &Member) -> Result<(), Status> {
+    // Read the records first: every member in them has joined by the time of the status.
+    let records = member.records();
+    let status = member.node().status().await.ok_or_else(problem::stopped)?;
+    let has_left = |name: &&String| {
+        records::member_of(name).is_some_and(|id| !status.members.contains_key(&id))
+    };
+    let former = records.keys().filter(has_left);
+    let mut changes: Vec<_> = former.map(|name| (name.clone(), None)).collect();
+    let round = Bytes::copy_from_slice(&random_id().to_le_bytes());
+    changes.push((ROUND.to_owned(), Some(round)));
+    records::set(member, changes).await
+}
