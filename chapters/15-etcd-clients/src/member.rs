@@ -1,7 +1,7 @@
 //! A member of the cluster, as the services see it.
 
 use std::sync::atomic::{AtomicU32, Ordering};
-use std::sync::{Arc, MutexGuard, OnceLock};
+use std::sync::{Arc, MutexGuard, OnceLock, Weak};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -13,7 +13,7 @@ use tonic::Status;
 
 use crate::auth::is_unchecked;
 use crate::lease::{self, Clocks, LeaseCommand, LeaseOutput, Renewal, SharedClocks};
-use crate::maintenance;
+use crate::maintenance::{self, Watchdog};
 use crate::problem;
 use crate::proto::etcdserverpb::ResponseHeader;
 use crate::state::{Changed, Command, Extra, NeedsToken, Output, Records, State};
@@ -36,6 +36,7 @@ pub(crate) struct Shared {
     version: Arc<AtomicU32>,
     renewals: Sender<Renewal>,
     peer_scheme: OnceLock<&'static str>,
+    watchdog: Watchdog,
 }
 
 impl From<Arc<Shared>> for Member {
@@ -70,6 +71,7 @@ impl Member {
             version,
             renewals,
             peer_scheme: OnceLock::new(),
+            watchdog: Watchdog::default(),
         });
         tokio::spawn(follow_leader(leadership, leads));
         tokio::spawn(lease::renew(Arc::downgrade(&shared), to_renew));
@@ -99,6 +101,7 @@ impl Member {
     /// result.
     pub async fn write(&self, command: api::Command) -> Result<(i64, api::Answer), Status> {
         command.check().map_err(problem::refused)?;
+        maintenance::check_integrity(self)?;
         let Output::Store(outcome) = self.propose(Command::Store(command)).await? else {
             return Err(problem::unexpected_output());
         };
@@ -190,6 +193,7 @@ impl Member {
     /// The state that this member has applied. Reading it needs no quorum, but it may miss the
     /// newest writes.
     pub fn local_view(&self) -> Result<View, Status> {
+        self.0.watchdog.check()?;
         self.0
             .reader
             .view()
@@ -255,10 +259,20 @@ impl Member {
 
     /// Returns an error while an alarm says that a member has no space left.
     pub fn check_space(&self) -> Result<(), Status> {
-        if maintenance::has_no_space(&self.0.records.borrow()) {
+        if self.0.watchdog.is_over_quota() || maintenance::has_no_space(&self.0.records.borrow()) {
             return Err(problem::no_space());
         }
         Ok(())
+    }
+
+    /// Watches this member's space and the integrity of its data.
+    pub fn watchdog(&self) -> &Watchdog {
+        &self.0.watchdog
+    }
+
+    /// A handle that does not keep the member alive.
+    pub(crate) fn downgrade(&self) -> Weak<Shared> {
+        Arc::downgrade(&self.0)
     }
 
     /// The underlying node, for membership changes, status and leadership transfers.

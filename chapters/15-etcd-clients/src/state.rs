@@ -19,6 +19,7 @@ use tokio::sync::watch;
 
 use crate::auth;
 use crate::lease::{self, LeaseCommand, LeaseOutput, Leases, SharedClocks};
+use crate::maintenance::Checkpoint;
 
 /// The maximum size of a record, including its name, in bytes.
 pub const MAX_RECORD: usize = 1 << 20;
@@ -124,6 +125,7 @@ pub struct State {
     needs_token: NeedsToken,
     /// The cluster's version, as of the last applied entry.
     version: Arc<AtomicU32>,
+    checkpoint: Checkpoint,
 }
 
 /// Whether authentication is enabled, as of the last command that a member has applied.
@@ -172,6 +174,7 @@ impl State {
             records,
             needs_token,
             version,
+            checkpoint: Checkpoint::default(),
         })
     }
 
@@ -193,6 +196,11 @@ impl State {
     /// Whether authentication is enabled.
     pub(crate) fn needs_token(&self) -> NeedsToken {
         self.needs_token.clone()
+    }
+
+    /// The state as of the last comparison of hashes.
+    pub(crate) fn checkpoint(&self) -> &Checkpoint {
+        &self.checkpoint
     }
 
     /// A handle that tracks the cluster's version.
@@ -250,6 +258,7 @@ impl State {
         self.store
             .set_extra(NAMES, Some(names.join("\0").as_bytes()));
         self.needs_token.update(&records);
+        self.checkpoint.capture(change, &self.store, &records);
         self.records.send_replace(Arc::new(records));
         Changed::Yes
     }
@@ -268,6 +277,7 @@ impl Machine for State {
             leases: Leases::default(),
             needs_token: NeedsToken::default(),
             version: Arc::new(AtomicU32::new(1)),
+            checkpoint: Checkpoint::default(),
         }
     }
 
@@ -299,6 +309,7 @@ impl Machine for State {
     }
 
     fn image(&self) -> io::Result<Image> {
+        self.checkpoint.check()?;
         self.store.image()
     }
 

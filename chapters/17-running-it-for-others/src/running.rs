@@ -36,6 +36,7 @@ pub(crate) struct Plan {
     pub(crate) max_cluster_version: u32,
     pub(crate) access: Access,
     pub(crate) peer: Port,
+    pub(crate) maintenance: ch15_etcd_clients::maintenance::Options,
     /// The addresses of the metrics ports.
     pub(crate) metrics: Vec<String>,
     /// Requests that take at least this long are logged.
@@ -84,6 +85,7 @@ pub(crate) async fn run(plan: Plan) -> Result<(), String> {
         started = start(settings, plan.join, plan.gossip, plan.max_cluster_version, &clients, peers.clone()) => started?,
     };
     server.member().set_peer_scheme(peers.scheme());
+    server.member().watchdog().configure(&plan.maintenance);
     monitor.set_started(&server);
     let answer =
         |monitor: Arc<Monitor>, request| async move { monitor.answer_client(request).await };

@@ -69,6 +69,9 @@ struct Cli {
     monitoring: Monitoring,
 
     #[command(flatten)]
+    maintenance: ch15_etcd_clients::maintenance::Options,
+
+    #[command(flatten)]
     gossip: ch16_gossip::Args,
 }
 
@@ -170,6 +173,7 @@ impl Cli {
             join,
             access,
             peer,
+            maintenance: self.maintenance,
             metrics: self.monitoring.listen_metrics_urls,
             slow: Duration::from_millis(self.monitoring.slow_request_ms),
         })
