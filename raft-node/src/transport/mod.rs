@@ -1,5 +1,6 @@
 //! Connections between nodes, over any byte stream.
 
+mod bind;
 mod frame;
 mod incoming;
 mod links;
@@ -11,10 +12,12 @@ mod versions;
 
 use std::future::Future;
 use std::io;
+use std::net::SocketAddr;
 
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::{TcpListener, TcpStream};
 
+pub use bind::{bind_tcp, bind_udp};
 pub(crate) use frame::{Hello, JoinAnswer, JoinRequest, Question, Reply};
 pub(crate) use incoming::{Accepting, Arrival, Delivery, Host, Inbox, NO_ADDRESS, ask};
 pub(crate) use links::{Links, Local, NoConnection, open};
@@ -55,6 +58,8 @@ pub trait Transport: Clone + Send + Sync + 'static {
 
 /// TCP, without encryption or authentication. Anyone who can reach the port can read and change the
 /// data, so make the port accessible to the members only.
+///
+/// A listener at `0.0.0.0` also accepts IPv6.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Tcp;
 
@@ -63,7 +68,13 @@ impl Transport for Tcp {
     type Listener = TcpListener;
 
     async fn listen(&self, address: &str) -> io::Result<(TcpListener, String)> {
-        let listener = TcpListener::bind(address).await?;
+        let listener = if bind::wildcard(address).is_some() {
+            let listener = bind_tcp(address, &[])?;
+            listener.set_nonblocking(true)?;
+            TcpListener::from_std(listener)?
+        } else {
+            TcpListener::bind(address).await?
+        };
         let port = listener.local_addr()?.port();
         let host = address
             .rsplit_once(':')
@@ -74,6 +85,7 @@ impl Transport for Tcp {
     async fn accept(&self, listener: &mut TcpListener) -> io::Result<(TcpStream, String)> {
         let (stream, from) = listener.accept().await?;
         stream.set_nodelay(true)?;
+        let from = SocketAddr::new(from.ip().to_canonical(), from.port());
         Ok((stream, from.to_string()))
     }
 
