@@ -1,25 +1,46 @@
 //! Addresses from users and from other nodes.
 
+use std::net::{Ipv6Addr, SocketAddr};
+
 /// Checks an address, which may be written as a URL, and returns it in the form `HOST:PORT`.
 pub fn address(text: &str) -> Result<String, String> {
     let plain = text.strip_prefix("http://").unwrap_or(text);
     let plain = plain.strip_suffix('/').unwrap_or(plain);
-    let is_host = |host: &str| !host.is_empty() && host.bytes().all(is_in_host);
+    let is_port = |port: &str| !port.starts_with('+') && port.parse::<u16>().is_ok();
     match plain.rsplit_once(':') {
-        Some((host, port)) if is_host(host) && port.parse::<u16>().is_ok() => Ok(plain.to_owned()),
+        Some((host, port)) if is_host(host) && is_port(port) => Ok(plain.to_owned()),
+        // Without brackets, `fd00::1:2380` could also be an address without a port.
+        Some((host, _)) if is_ipv6(host) || is_ipv6(plain) => {
+            Err("an IPv6 address needs brackets and a port, for example [fd00::1]:8001".to_owned())
+        }
         _ => Err("an address is HOST:PORT, for example 127.0.0.1:8001".to_owned()),
     }
 }
 
-/// Whether a byte is allowed in a name such as `node1.example`, or in an address such as `[::1]`.
-fn is_in_host(byte: u8) -> bool {
-    byte.is_ascii_alphanumeric() || b".-_[]:%".contains(&byte)
+/// Whether this is a name such as `node1.example`, or an address such as `10.0.0.1` or `[::1]`.
+fn is_host(host: &str) -> bool {
+    let bracketed = host.strip_prefix('[').and_then(|it| it.strip_suffix(']'));
+    bracketed.map_or_else(|| is_name(host), is_ipv6)
+}
+
+fn is_name(name: &str) -> bool {
+    let is_allowed = |byte: u8| byte.is_ascii_alphanumeric() || b".-_".contains(&byte);
+    !name.is_empty() && name.bytes().all(is_allowed)
+}
+
+/// Whether this is an IPv6 address. It may name a network interface, as in `fe80::1%eth0`.
+fn is_ipv6(text: &str) -> bool {
+    let (address, interface) = text.split_once('%').unwrap_or((text, "0"));
+    address.parse::<Ipv6Addr>().is_ok() && is_name(interface)
 }
 
 /// Whether this is a wildcard address, which makes a server listen on all addresses of its machine.
 /// Other machines cannot connect to the wildcard address itself.
 pub fn is_every_address(address: &str) -> bool {
-    address.starts_with("0.0.0.0:") || address.starts_with("[::]:")
+    let is_wildcard = |address: SocketAddr| address.ip().is_unspecified();
+    address.starts_with("0.0.0.0:")
+        || address.starts_with("[::]:")
+        || address.parse().is_ok_and(is_wildcard)
 }
 
 #[cfg(test)]
@@ -49,5 +70,18 @@ mod tests {
         ] {
             assert!(address(other).is_err(), "{other:?}");
         }
+    }
+
+    #[test]
+    fn an_ipv6_address_needs_brackets() {
+        assert!(address("http://[fe80::1%eth0]:2380").is_ok());
+        for bare in ["http://fd00::1:2380", "::1", "fd00::1:22380", ":::2380"] {
+            let why = address(bare).expect_err(bare);
+            assert!(why.contains("brackets"), "{bare}: {why}");
+        }
+        for other in ["[::1:1", "::1]:1", "[a]:1", "[::1]", "a:1:2", "a:+1"] {
+            assert!(address(other).is_err(), "{other}");
+        }
+        assert!(is_every_address("[::0]:1"));
     }
 }
