@@ -17,6 +17,7 @@ use tonic::{Code, Status};
 use tower::Service;
 
 use crate::auth::with_check;
+use crate::limit_log;
 use crate::metrics::{Call, Metrics};
 
 /// If a client sets this metadata key, its call fails when there is no leader, instead of waiting
@@ -114,9 +115,19 @@ fn correct_limit(headers: &mut HeaderMap) {
         status.code() == Code::OutOfRange && status.message().contains("message length too large")
     });
     if is_too_large {
+        request_too_large();
         let code = HeaderValue::from(Code::ResourceExhausted as i32);
         headers.insert(Status::GRPC_STATUS, code);
     }
+}
+
+/// Records that a request was refused before it was decoded, because of its size.
+pub(crate) fn request_too_large() {
+    limit_log::reached(
+        "request_bytes",
+        "refused a request that is too large. Split large transactions, and store large values \
+         elsewhere",
+    );
 }
 
 /// The body of an answer. It may end early, with a status.

@@ -10,6 +10,7 @@ use axum::http::HeaderMap;
 use tonic::{Code, Status};
 
 use crate::gateway::descriptors;
+use crate::limit_log;
 
 /// The names of the status codes, as Go's gRPC library prints them.
 const CODES: [&str; 17] = [
@@ -136,6 +137,7 @@ impl Metrics {
             "The number of leaders that this member has seen.",
             self.leaders.load(Ordering::Relaxed),
         );
+        limit_log::write(page);
         let methods = || self.methods.values().chain([&self.unknown]);
         page.begin(
             "grpc_server_started_total",

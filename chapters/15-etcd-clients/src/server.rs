@@ -9,6 +9,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use axum::body::Body;
+use http_body_util::BodyExt;
 use hyper::body::Incoming;
 use hyper::service::service_fn;
 use hyper::{Request, Response};
@@ -16,10 +17,11 @@ use hyper_util::rt::{TokioExecutor, TokioIo, TokioTimer};
 use hyper_util::server::conn::auto;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, join};
 use tokio::net::{TcpListener, TcpStream};
-use tokio::sync::{Semaphore, watch};
+use tokio::sync::{OwnedSemaphorePermit, Semaphore, watch};
 use tokio::time::{sleep, timeout};
 
 use crate::authority::Corrected;
+use crate::limit_log;
 use writing::Whole;
 
 /// The first bytes of an HTTP/2 connection (RFC 9113, section 3.4).
@@ -33,7 +35,14 @@ const STREAM_WINDOW: u32 = 1 << 20;
 
 /// The maximum number of bytes that a client may send on one connection before the server reads
 /// them.
-const CONNECTION_WINDOW: u32 = 4 << 20;
+///
+/// The crate `h2` also derives from this number how many small messages may be unread, one for every
+/// 512 bytes, and closes a connection that has more. The window is large enough for a stream that is
+/// full of keep-alives.
+const CONNECTION_WINDOW: u32 = 32 * STREAM_WINDOW;
+
+/// How often a listener reports that it is still at its connection limit.
+const STILL_FULL: Duration = Duration::from_secs(10);
 
 /// The limits for each of a member's client listeners.
 #[derive(Clone, Copy, Debug)]
@@ -92,7 +101,7 @@ pub async fn serve_with<O, R, W, F>(
     let places = Arc::new(Semaphore::new(limits.connections as usize));
     let (is_open, ended) = watch::channel(());
     let accept = async {
-        while let Ok(place) = Arc::clone(&places).acquire_owned().await {
+        while let Some(place) = free_place(&places, &listener, limits.connections).await {
             match listener.accept().await {
                 Ok((stream, _)) => {
                     // Disable Nagle's algorithm: the server writes whole messages, so the operating
@@ -109,7 +118,12 @@ pub async fn serve_with<O, R, W, F>(
                 }
                 Err(error) => {
                     // This may be temporary, for example if too many files are open.
-                    tracing::warn!("cannot accept a connection: {error}");
+                    limit_log::reached(
+                        "open_files",
+                        format_args!(
+                            "cannot accept a connection: {error}. Check the open file limit"
+                        ),
+                    );
                     sleep(Duration::from_millis(100)).await;
                 }
             }
@@ -122,6 +136,60 @@ pub async fn serve_with<O, R, W, F>(
     drop((listener, is_open));
     // All permits are available once all connections are closed.
     let _ = places.acquire_many(limits.connections).await;
+}
+
+/// Waits until `listener` has fewer than `limit` connections.
+async fn free_place(
+    places: &Arc<Semaphore>,
+    listener: &TcpListener,
+    limit: u32,
+) -> Option<OwnedSemaphorePermit> {
+    loop {
+        if places.available_permits() == 0 {
+            let port = listener.local_addr().map_or(0, |address| address.port());
+            limit_log::reached(
+                "connections",
+                format_args!(
+                    "port {port} has reached its limit of {limit} connections, so new clients have \
+                     to wait. Look for a client that does not close its connections"
+                ),
+            );
+        }
+        if let Ok(place) = timeout(STILL_FULL, Arc::clone(places).acquire_owned()).await {
+            return place.ok();
+        }
+    }
+}
+
+/// Counts the open calls of a connection.
+struct OpenCalls {
+    /// Each call holds a clone.
+    calls: Arc<()>,
+    limit: u32,
+}
+
+impl OpenCalls {
+    /// Counts a call until the body of its response is dropped.
+    fn count<F: Future<Output = Response<Body>>>(
+        &self,
+        response: F,
+    ) -> impl Future<Output = Result<Response<Body>, Infallible>> + use<F> {
+        let (call, limit) = (Arc::clone(&self.calls), self.limit);
+        if Arc::strong_count(&call) > limit as usize {
+            limit_log::reached(
+                "streams",
+                format_args!(
+                    "a connection has reached its limit of {limit} open calls, so further calls \
+                     have to wait. Look for a client that does not end its watches"
+                ),
+            );
+        }
+        let hold = move |error| {
+            let _call = &call;
+            error
+        };
+        async { Ok(response.await.map(|body| Body::new(body.map_err(hold)))) }
+    }
 }
 
 async fn connection<R, W, F>(
@@ -154,7 +222,11 @@ where
         .keep_alive_timeout(limits.silence)
         .initial_stream_window_size(STREAM_WINDOW)
         .initial_connection_window_size(CONNECTION_WINDOW)
-        .max_concurrent_streams(limits.streams);
+        .max_concurrent_streams(limits.streams)
+        // After a pause of the server, all calls of a client may have timed out. By default, a few
+        // cancellations count as an attack and close the connection, with all its watches.
+        .max_pending_accept_reset_streams(limits.streams as usize)
+        .max_local_error_reset_streams(limits.streams as usize);
     // ANCHOR: version
     let (http, read) = if begin == PREFACE {
         (http.http2_only(), Corrected::new(read))
@@ -162,10 +234,12 @@ where
         (http.http1_only(), Corrected::unchanged(read))
     };
     // ANCHOR_END: version
-    let service = service_fn(move |request: Request<Incoming>| {
-        let answer = answer(request.map(Body::new));
-        async { Ok::<_, Infallible>(answer.await) }
-    });
+    let open = OpenCalls {
+        calls: Arc::default(),
+        limit: limits.streams,
+    };
+    let service =
+        service_fn(move |request: Request<Incoming>| open.count(answer(request.map(Body::new))));
     let stream = TokioIo::new(join(Cursor::new(begin).chain(read), Whole(write)));
     let mut connection = pin!(http.serve_connection(stream, service));
     tokio::select! {

@@ -1,7 +1,7 @@
 //! Reads the messages of a request's body.
 
 use axum::body::{Body, Bytes, to_bytes};
-use http_body_util::BodyExt;
+use http_body_util::{BodyExt, LengthLimitError};
 use prost_reflect::{DynamicMessage, MessageDescriptor};
 use serde_json::Deserializer;
 use tokio::sync::mpsc;
@@ -10,12 +10,14 @@ use tokio_stream::wrappers::ReceiverStream;
 use tonic::Status;
 
 use super::codec::from_json;
+use crate::calls::request_too_large;
 
 /// The maximum length of a message as JSON, in bytes. It leaves room for the largest message that
 /// gRPC accepts, with its values in base64.
 const MAX_MESSAGE: usize = 4 << 20;
 
 fn too_large() -> Status {
+    request_too_large();
     Status::resource_exhausted(format!("the request is longer than {MAX_MESSAGE} bytes"))
 }
 
@@ -24,7 +26,14 @@ pub(super) async fn only_request(
     descriptor: MessageDescriptor,
     body: Body,
 ) -> Result<DynamicMessage, Status> {
-    let body = to_bytes(body, MAX_MESSAGE).await.map_err(|_| too_large())?;
+    let body = to_bytes(body, MAX_MESSAGE).await.map_err(|error| {
+        let error = error.into_inner();
+        if error.is::<LengthLimitError>() {
+            too_large()
+        } else {
+            Status::cancelled(error.to_string())
+        }
+    })?;
     if body.trim_ascii().is_empty() {
         return Ok(DynamicMessage::new(descriptor));
     }

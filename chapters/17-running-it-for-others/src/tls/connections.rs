@@ -5,6 +5,7 @@ use std::io;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
+use ch15_etcd_clients::limit_log;
 use raft_node::transport::{Tcp, Transport};
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::{TcpListener, TcpStream};
@@ -72,7 +73,7 @@ impl Connections {
         let Some(credentials) = &self.credentials else {
             return Ok(Box::new(stream));
         };
-        let from = stream.peer_addr()?.ip();
+        let from = stream.peer_addr()?.ip().to_canonical();
         let result = timeout(HANDSHAKE_TIME, handshake(credentials, stream)).await?;
         // Load balancers connect and hang up all the time. That does not count as a refusal.
         if let Err(error) = &result
@@ -125,6 +126,17 @@ pub struct Listener {
     recent: VecDeque<AbortHandle>,
 }
 
+fn evict(handshake: &AbortHandle) {
+    if !handshake.is_finished() {
+        handshake.abort();
+        limit_log::reached(
+            "peer_handshakes",
+            "too many connections to the peer port are in their TLS handshakes, so the oldest was \
+             closed. Make the port accessible to the members only",
+        );
+    }
+}
+
 impl Transport for Connections {
     type Stream = Box<dyn Stream>;
     type Listener = Listener;
@@ -156,7 +168,7 @@ impl Transport for Connections {
                     let admitting = self.clone().admit(stream);
                     recent.push_back(handshakes.spawn(async { Ok((admitting.await?, from)) }));
                     if recent.len() > MAX_HANDSHAKES && let Some(oldest) = recent.pop_front() {
-                        oldest.abort();
+                        evict(&oldest);
                     }
                 }
                 Some(ended) = handshakes.join_next() => {
