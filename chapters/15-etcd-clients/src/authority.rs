@@ -1,14 +1,16 @@
-//! Accepts calls whose `:authority` is a whole URL.
+//! Accepts calls whose `:authority` is not a host and a port.
 //!
-//! HTTP/2 allows only a host and a port in this field (RFC 9113, section 8.3.1). But version 3.4 of
-//! etcd's client sends `http://127.0.0.1:2379` when it asks one endpoint for its status, as
-//! `etcdctl endpoint status` and `defrag` do. Go's servers accept such a call, but the crate `h2`
-//! refuses it. This server does not use the value, so [`Corrected`] replaces it with a valid one of
-//! the same length. Keeping the length means that neither the frame lengths nor the sizes of the
-//! entries in the HPACK header table change.
+//! HTTP/2 allows nothing else in this field (RFC 9113, section 8.3.1). But version 3.4 of etcd's
+//! client sends `http://127.0.0.1:2379` when it asks one endpoint for its status, and version 3.5.0
+//! sends `#initially=[URL;URL]` with every call. Go's servers accept such calls, but the crate `h2`
+//! refuses them. This server does not use the value, so [`Corrected`] overwrites it.
 //!
-//! The client opens a connection for each such call, so only the first header block of a connection
-//! has to be checked.
+//! The new value takes up the same bytes, so the lengths of the frames stay the same. It is not
+//! compressed, so its entry in the server's HPACK table is no larger than the client's, and the
+//! server keeps every entry that the client can refer to.
+//!
+//! A client sends the value again whenever it has dropped out of that table. So if the first header
+//! block of a connection needs a correction, all others are checked too.
 
 use std::io;
 use std::ops::Range;
@@ -16,6 +18,7 @@ use std::pin::Pin;
 use std::task::{Context, Poll, ready};
 
 use bytes::{Buf, BytesMut};
+use hyper::http::uri::Authority;
 use tokio::io::{AsyncRead, ReadBuf};
 
 /// The length of a frame header (RFC 9113, section 4.1).
@@ -33,6 +36,9 @@ const PADDED_OR_PRIORITY: u8 = 0x28;
 /// The index of `:authority` in the HPACK static table (RFC 7541, appendix A).
 const AUTHORITY: usize = 1;
 
+/// The bit in the first byte of a string that indicates Huffman coding.
+const COMPRESSED: u8 = 0x80;
+
 /// Reads what an HTTP/2 client sends after the connection's preface.
 pub(crate) struct Corrected<R> {
     inner: R,
@@ -40,12 +46,14 @@ pub(crate) struct Corrected<R> {
     held: BytesMut,
     /// Complete frames that the server has not read yet.
     ready: BytesMut,
-    /// Whether the first header block has been processed.
+    /// Whether a header block has been corrected.
+    has_corrected: bool,
+    /// Whether the rest of the connection passes unchanged.
     is_done: bool,
 }
 
 impl<R> Corrected<R> {
-    /// Creates a reader that corrects the first header block.
+    /// Creates a reader that corrects header blocks.
     pub(crate) fn new(inner: R) -> Self {
         Corrected {
             is_done: false,
@@ -59,12 +67,13 @@ impl<R> Corrected<R> {
             inner,
             held: BytesMut::new(),
             ready: BytesMut::new(),
+            has_corrected: false,
             is_done: true,
         }
     }
 
-    /// Moves complete frames from `held` to `ready`. Once the first header block has been
-    /// processed, moves all data.
+    /// Moves complete frames from `held` to `ready`. Once it is clear that the client needs no
+    /// corrections, moves all data.
     fn release(&mut self) {
         let mut end = 0;
         while let Some(&[a, b, c, kind, flags, ..]) = self.held.get(end..end + FRAME_HEADER) {
@@ -79,12 +88,12 @@ impl<R> Corrected<R> {
                 break;
             };
             if kind == HEADERS {
-                if flags & PADDED_OR_PRIORITY == 0 {
-                    // Headers that cannot be parsed stay as they are, and the server refuses them.
-                    let _ = correct(block);
+                // Headers that cannot be parsed stay as they are, and the server refuses them.
+                self.has_corrected |= flags & PADDED_OR_PRIORITY == 0 && correct(block).is_some();
+                if !self.has_corrected {
+                    self.is_done = true;
+                    break;
                 }
-                self.is_done = true;
-                break;
             }
         }
         if self.is_done {
@@ -111,7 +120,7 @@ impl<R: AsyncRead + Unpin> AsyncRead for Corrected<R> {
             if this.is_done {
                 return Pin::new(&mut this.inner).poll_read(context, buffer);
             }
-            let mut space = [0; 1024];
+            let mut space = [0; 4096];
             let mut read = ReadBuf::new(&mut space);
             ready!(Pin::new(&mut this.inner).poll_read(context, &mut read))?;
             this.is_done = read.filled().is_empty();
@@ -122,7 +131,7 @@ impl<R: AsyncRead + Unpin> AsyncRead for Corrected<R> {
 }
 
 /// Corrects the `:authority` in a block of headers (RFC 7541, section 6). Returns `None` if the
-/// block has no `:authority` or is malformed.
+/// block needs no correction or is malformed.
 fn correct(block: &mut [u8]) -> Option<()> {
     let mut at = 0;
     loop {
@@ -139,40 +148,29 @@ fn correct(block: &mut [u8]) -> Option<()> {
         if name == 0 {
             string(block, &mut at)?;
         }
+        let length = at;
         let (is_compressed, value) = string(block, &mut at)?;
         if name == AUTHORITY {
-            replace_scheme(block.get_mut(value)?, is_compressed);
+            let value = block.get_mut(value)?;
+            is_invalid(value, is_compressed).then(|| value.fill(b'x'))?;
+            block[length] &= !COMPRESSED;
             return Some(());
         }
     }
 }
 
-/// Replaces the `://` of `http://` or `https://` with `x--`. The replacement is as long as `://`,
-/// with or without Huffman coding.
-fn replace_scheme(value: &mut [u8], is_compressed: bool) {
-    match (is_compressed, value) {
-        (
-            false,
-            [b'h', b't', b't', b'p', a @ b':', b @ b'/', c @ b'/', ..]
-            | [
-                b'h',
-                b't',
-                b't',
-                b'p',
-                b's',
-                a @ b':',
-                b @ b'/',
-                c @ b'/',
-                ..,
-            ],
-        ) => [*a, *b, *c] = *b"x--",
-        (true, [0x9d, 0x29, a @ 0xae, b @ 0xe3, c @ 0x0c, ..]) => [*a, *b, *c] = [0xaf, 0xca, 0xcb],
-        // This is `https://`. The last two bits of `c` belong to the host.
-        (true, [0x9d, 0x29, 0xad, a @ 0x17, b @ 0x18, c @ 0x60..=0x63, ..]) => {
-            [*a, *b, *c] = [0x1e, 0x56, 0x58 | (*c & 3)];
-        }
-        _ => {}
+/// Whether the server would refuse this value. A compressed value is recognized by the Huffman code
+/// of its beginning (RFC 7541, appendix B).
+fn is_invalid(value: &[u8], is_compressed: bool) -> bool {
+    if !is_compressed {
+        return !value.is_empty() && Authority::try_from(value).is_err();
     }
+    matches!(
+        value,
+        [0x9d, 0x29, 0xae, 0xe3, 0x0c, ..] // `http://`
+            | [0x9d, 0x29, 0xad, 0x17, 0x18, 0x60..=0x63, ..] // `https://`
+            | [0xff, 0xa0..=0xaf, ..] // `#`
+    )
 }
 
 /// Reads an integer that begins in the last `prefix` bits of a byte (RFC 7541, section 5.1).
@@ -200,7 +198,7 @@ fn integer(block: &[u8], at: &mut usize, prefix: u32) -> Option<usize> {
 
 /// Returns the location of a string, and whether it is compressed (RFC 7541, section 5.2).
 fn string(block: &[u8], at: &mut usize) -> Option<(bool, Range<usize>)> {
-    let is_compressed = *block.get(*at)? >= 0x80;
+    let is_compressed = *block.get(*at)? & COMPRESSED != 0;
     let length = integer(block, at, 7)?;
     let start = *at;
     *at += length;
@@ -235,17 +233,17 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn only_a_url_in_the_first_headers_is_changed() {
+    async fn only_the_authority_is_changed() {
         let headers = |authority: &[u8]| {
             // POST, an unknown header, and the authority.
             let block = [b"\x83\x00\x01a\x01b\x41\x15", authority].concat();
             frame(HEADERS, &block)
         };
-        let (url, valid) = (b"http://127.0.0.1:2379", b"httpx--127.0.0.1:2379");
-        let after = [frame(0, b"http://"), headers(url)].concat();
+        let (url, valid) = (b"http://127.0.0.1:2379", &[b'x'; 21]);
+        let data = frame(0, b"\x41\x07http://");
         let before = frame(4, b"\x00\x03\x00\x00\x00\x64");
-        let sent = [&before[..], &headers(url), &after].concat();
-        let expected = [&before[..], &headers(valid), &after].concat();
+        let sent = [&before[..], &headers(url), &data, &headers(url)].concat();
+        let expected = [&before[..], &headers(valid), &data, &headers(valid)].concat();
         assert_eq!(read(&sent).await, expected);
         assert_eq!(read(&expected).await, expected);
     }
