@@ -60,6 +60,7 @@ mod open;
 mod pins;
 mod range;
 pub mod reader;
+mod recent;
 mod record;
 mod save;
 mod shell;

@@ -14,12 +14,14 @@ use crate::file::File;
 use crate::layer::Changes;
 use crate::lease::{Lease, Leases};
 use crate::range;
+use crate::recent::Recent;
 use crate::state::{SharedLayer, State, lock, read, write};
 use crate::tables::Saved;
 
 /// The data that the store and its readers share.
 pub(crate) struct Shared {
     visible: RwLock<View>,
+    recent: Recent,
     progress: watch::Sender<Revision>,
     freed: watch::Sender<Revision>,
     /// The changes up to this revision have been written to the file. The last ones may have been
@@ -44,6 +46,7 @@ impl Shared {
             defragmentation: Mutex::default(),
             is_defragmenting: AtomicBool::new(false),
             visible: RwLock::new(view),
+            recent: Recent::default(),
         }
     }
 
@@ -79,6 +82,7 @@ impl Shared {
         let mut visible = write(&self.visible);
         // Start from the visible state, because a layer may have been indexed since `next` was made.
         let mut state = visible.state.clone();
+        self.recent.extend(&state.layers, visible.revision);
         state.begin_layer_if_due();
         if visible.compacted != next.compacted {
             // Compacted changes can be deleted only after they are indexed, and the newest layer is
@@ -227,6 +231,13 @@ impl Reader {
         max_bytes: usize,
     ) -> io::Result<Result<Vec<Arc<Changes>>, Error>> {
         self.view()?.bare_events(from, max_bytes)
+    }
+
+    /// Returns changes like [`bare_events`](Reader::bare_events), even if they are compacted, and
+    /// without waiting for the disk. Returns `None` unless `from` is among the newest 16 MiB of
+    /// changes.
+    pub fn recent_events(&self, from: Revision, max_bytes: usize) -> Option<Vec<Arc<Changes>>> {
+        self.shared.upgrade()?.recent.get(from, max_bytes)
     }
 }
 

@@ -109,8 +109,7 @@ async fn follow(hub: Weak<Shared>, mut subscribed: watch::Receiver<()>) {
             if next > newest {
                 break;
             }
-            // Recent changes are in memory, so this rarely waits for the disk.
-            match hub.reader.bare_events(next, READ) {
+            match changes_from(&hub.reader, next).await {
                 Ok(Ok(changes)) => {
                     for some in changes.chunks(REVISIONS) {
                         distribute(&hub, some).await;
@@ -136,6 +135,19 @@ async fn follow(hub: Weak<Shared>, mut subscribed: watch::Receiver<()>) {
             return;
         }
     }
+}
+
+/// Reads the next changes. They are in memory, unless the hub is far behind.
+async fn changes_from(
+    reader: &Reader,
+    next: Revision,
+) -> io::Result<Result<Vec<Arc<Changes>>, Error>> {
+    if let Some(changes) = reader.recent_events(next, READ) {
+        return Ok(Ok(changes));
+    }
+    let reader = reader.clone();
+    let read = tokio::task::spawn_blocking(move || reader.bare_events(next, READ));
+    read.await.map_err(io::Error::other)?
 }
 
 /// Distributes these changes. The streams are woken only after all the changes are in the streams'
@@ -191,6 +203,15 @@ impl Subscription {
     /// Fails if there are too many watches.
     pub fn watch(&mut self, watch: WatchId, keys: Keys, next: Revision) -> Result<(), Full> {
         self.forget(watch);
+        // The hub also distributes changes that have just been compacted. They are only for the
+        // watches that existed before the compaction.
+        let view = (next <= self.newest()).then(|| self.shared.reader.view());
+        let compacted = view.and_then(|view| view.ok()?.compacted());
+        if let Some(compacted) = compacted.filter(|compacted| next.max(1) < *compacted) {
+            let table = &mut self.shared.table();
+            self.stream.refuse(table, watch, compacted);
+            return Ok(());
+        }
         let table = &mut self.shared.table();
         self.stream.watch(table, watch, keys, next)
     }
@@ -379,6 +400,32 @@ mod tests {
         leader.commit().expect("the store is in memory");
         let _follower = replace(follower, &leader);
         assert_eq!(next(&mut events).await, News::Compacted(0, 7));
+    }
+
+    #[tokio::test]
+    async fn a_compaction_does_not_end_a_watch_that_was_up_to_date() {
+        let mut store = Store::in_memory();
+        let hub = Hub::start(store.reader(), Limits::default());
+        let (mut events, mut late) = (hub.subscribe(), hub.subscribe());
+        let watched = events.watch(0, Keys::one("a"), 2);
+        watched.expect("there are few watches");
+        // The hub cannot run before the next `await`.
+        for value in ["2", "3", "4"] {
+            put(&mut store, value);
+        }
+        assert!(store.apply(Command::Compact(4)).result.is_ok());
+        store.commit().expect("the store is in memory");
+        store.save(b"").expect("the store is in memory");
+        let freed = store.reader().freed();
+        let began = std::time::Instant::now();
+        while *freed.borrow() < 4 {
+            assert!(began.elapsed() < Duration::from_secs(60));
+            std::thread::yield_now();
+        }
+        let watched = late.watch(0, Keys::one("a"), 2);
+        watched.expect("there are few watches");
+        assert_eq!(values(&mut events, 3).await, ["2", "3", "4"]);
+        assert_eq!(next(&mut late).await, News::Compacted(0, 4));
     }
 
     #[tokio::test]

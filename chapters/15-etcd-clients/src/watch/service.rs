@@ -15,6 +15,7 @@ use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Request, Response, Status, Streaming};
 
 use super::{Hub, Limits, News, Subscription, WatchId};
+use crate::limit_log;
 use crate::member::Member;
 use crate::problem;
 use crate::proto::etcdserverpb::watch_create_request::FilterType;
@@ -123,6 +124,9 @@ struct Options {
     deletes: bool,
     prev_kv: bool,
     fragment: bool,
+    /// The lowest revision that may be reported as progress. Clients resume a watch from the last
+    /// revision that they were told, so a lower one would bring them events from before their start.
+    start: Revision,
     /// When to notify the client of progress. `None`: never.
     progress: Option<Progress>,
 }
@@ -237,13 +241,21 @@ impl Client {
         } else {
             self.events.watch_bare(id, keys, next)
         };
-        watched.map_err(|full| format!("etcdserver: {full}"))?;
+        if let Err(full) = watched {
+            let remedy = "Look for a client that does not cancel its watches";
+            limit_log::reached("watches", format_args!("{full}. {remedy}"));
+            return Err(format!("etcdserver: {full}"));
+        }
         let filters: Vec<_> = create.filters().collect();
         let options = Options {
             puts: !filters.contains(&FilterType::Noput),
             deletes: !filters.contains(&FilterType::Nodelete),
             prev_kv: create.prev_kv,
             fragment: create.fragment,
+            start: match create.start_revision {
+                0 => newest,
+                revision => revision,
+            },
             progress: create.progress_notify.then_some(Progress::Next),
         };
         self.options.insert(id, options);
@@ -254,9 +266,9 @@ impl Client {
     /// id is chosen.
     fn id(&mut self, wanted: WatchId) -> Option<WatchId> {
         if wanted != 0 {
-            return (!self.events.has(wanted)).then_some(wanted);
+            return (!self.options.contains_key(&wanted)).then_some(wanted);
         }
-        while self.events.has(self.next_id) {
+        while self.options.contains_key(&self.next_id) {
             self.next_id += 1;
         }
         self.next_id += 1;
@@ -339,7 +351,7 @@ impl Client {
             .options
             .iter_mut()
             .filter_map(|(watch, options)| {
-                let is_due = options.progress == Some(Progress::Now);
+                let is_due = options.progress == Some(Progress::Now) && options.start <= revision;
                 is_due.then(|| {
                     options.progress = Some(Progress::Next);
                     *watch
@@ -347,7 +359,18 @@ impl Client {
             })
             .collect();
         if std::mem::take(&mut self.is_progress_requested) {
-            due.push(NO_WATCH);
+            // This answer applies to all watches of the stream.
+            let start = self.options.values().map(|options| options.start).max();
+            match start.filter(|start| *start > revision) {
+                None => due.push(NO_WATCH),
+                // The store has reached the start since the request.
+                Some(start) if start <= self.events.newest() => {
+                    self.is_progress_requested = true;
+                    self.events.request_progress();
+                }
+                // As in etcd, the request gets no answer.
+                Some(_) => {}
+            }
         }
         for watch_id in due {
             let answer = WatchResponse {

@@ -124,6 +124,13 @@ impl Stream {
         Ok(())
     }
 
+    /// Answers a new watch with [`News::Compacted`]. Replaces a watch with the same id.
+    pub(super) fn refuse(&mut self, table: &mut Table, watch: WatchId, compacted: Revision) {
+        self.cancel(table, watch);
+        let news = News::Compacted(watch, compacted);
+        self.ready.push_back(Ready::Other(news));
+    }
+
     /// Ends a watch and drops its events. Returns whether the watch existed.
     pub(super) fn cancel(&mut self, table: &mut Table, watch: WatchId) -> bool {
         let mut has_ended = false;

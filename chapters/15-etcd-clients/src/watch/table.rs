@@ -14,6 +14,7 @@ use tokio::sync::Notify;
 
 use super::Changes;
 use super::index::Index;
+use crate::limit_log;
 
 /// Identifies a watch within its stream.
 pub type WatchId = i64;
@@ -290,6 +291,12 @@ impl Table {
                     self.live.remove(&keys, (stream, watch));
                 }
                 mailbox.missed.push((watch, changes.revision));
+                limit_log::reached(
+                    "watch_backlog",
+                    "a client reads its watch more slowly than keys change, so its events now come \
+                     from the history. A compaction may cancel the watch. If this persists, watch \
+                     fewer keys or compact less often",
+                );
             }
             // The watches are sorted by stream, so this notifies each stream once.
             if (wake.last()).is_none_or(|last| !Arc::ptr_eq(last, &mailbox.wake)) {

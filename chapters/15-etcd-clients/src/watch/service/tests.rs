@@ -269,6 +269,42 @@ async fn an_answer_about_progress_follows_all_events_up_to_its_revision() {
 }
 
 #[tokio::test]
+async fn a_watch_gets_no_progress_from_before_its_start() {
+    let server = Server::start().await;
+    let service = WatchService::with_hub(server.member.clone(), server.hub.clone());
+    let mut client = server
+        .connect_to(service.progress_after(Duration::ZERO))
+        .await;
+    let notify = |start| WatchCreateRequest {
+        progress_notify: true,
+        ..watch("a", start)
+    };
+    for request in [
+        RequestUnion::CreateRequest(notify(3)),
+        RequestUnion::ProgressRequest(WatchProgressRequest {}),
+        RequestUnion::CreateRequest(notify(0)),
+    ] {
+        client.send(request).await;
+    }
+    // Only the second watch, which has no start revision, is told of progress.
+    let mut told = 0;
+    while told < 3 {
+        let answer = client.answer().await;
+        if !answer.created {
+            assert_eq!(events(&answer), (1, vec![]));
+            told += 1;
+        }
+    }
+    server.put("b", "1").await;
+    server.put("b", "2").await;
+    let mut answer = client.answer().await;
+    while answer.watch_id != 0 {
+        answer = client.answer().await;
+    }
+    assert_eq!(answer.header.map(|header| header.revision), Some(3));
+}
+
+#[tokio::test]
 async fn silent_watches_report_their_progress_if_the_client_wants_it() {
     let server = Server::start().await;
     let service = WatchService::with_hub(server.member.clone(), server.hub.clone());
