@@ -15,7 +15,7 @@ use axum::body::{Body, Bytes};
 use axum::http::header::{AUTHORIZATION, CONTENT_TYPE};
 use axum::http::uri::PathAndQuery;
 use axum::http::{HeaderMap, Request, Response, StatusCode};
-use prost_reflect::{DescriptorPool, DynamicMessage, MethodDescriptor};
+use prost_reflect::{DescriptorPool, DynamicMessage, MessageDescriptor, MethodDescriptor};
 use serde_json::json;
 use tokio_stream::{Stream, StreamExt, once};
 use tonic::client::Grpc;
@@ -24,7 +24,7 @@ use tonic::{Code, Status, Streaming};
 
 use crate::calls::Calls;
 use crate::proto::DESCRIPTORS;
-use codec::{Dynamic, to_json};
+use codec::{Dynamic, answer_to_json};
 use paths::PATHS;
 use requests::{only_request, requests};
 
@@ -89,14 +89,15 @@ impl Gateway {
         if method.is_server_streaming() {
             return Ok(json_response(
                 StatusCode::OK,
-                Body::from_stream(lines(answers)),
+                Body::from_stream(lines(method.output(), answers)),
             ));
         }
         let answer = answers.message().await?;
         let answer = answer.ok_or_else(|| Status::internal("the method gave no answer"))?;
         // The status arrives in the trailers, after the message, and may still report a failure.
         answers.trailers().await?;
-        Ok(json_response(StatusCode::OK, to_json(&answer)?.into()))
+        let json = answer_to_json(method.output(), answer).await?;
+        Ok(json_response(StatusCode::OK, json.into()))
     }
 
     async fn start(
@@ -104,7 +105,7 @@ impl Gateway {
         method: &MethodDescriptor,
         headers: &HeaderMap,
         requests: impl Stream<Item = DynamicMessage> + Send + 'static,
-    ) -> Result<Streaming<DynamicMessage>, Status> {
+    ) -> Result<Streaming<Bytes>, Status> {
         let path = format!("/{}/{}", method.parent_service().full_name(), method.name());
         let path =
             PathAndQuery::try_from(path).map_err(|error| Status::internal(error.to_string()))?;
@@ -116,20 +117,22 @@ impl Gateway {
         }
         // The answers come from this process, so their size needs no limit.
         let mut client = Grpc::new(self.calls.clone()).max_decoding_message_size(usize::MAX);
-        let answers = client.streaming(request, path, Dynamic(method.output()));
+        let answers = client.streaming(request, path, Dynamic);
         Ok(answers.await?.into_inner())
     }
 }
 
 /// Writes each response of a stream as one line.
 fn lines(
-    answers: Streaming<DynamicMessage>,
+    descriptor: MessageDescriptor,
+    answers: Streaming<Bytes>,
 ) -> impl Stream<Item = Result<Bytes, Infallible>> + Send + 'static {
+    let answers = answers.then(move |answer| {
+        let descriptor = descriptor.clone();
+        async { answer_to_json(descriptor, answer?).await }
+    });
     answers.map(|answer| {
-        let line = answer.and_then(|answer| {
-            let answer = to_json(&answer)?;
-            Ok([b"{\"result\":", answer.as_slice(), b"}\n"].concat())
-        });
+        let line = answer.map(|answer| [b"{\"result\":", answer.as_slice(), b"}\n"].concat());
         let line = line.unwrap_or_else(|status| {
             let http = http_status(status.code());
             let error = json!({ "error": {

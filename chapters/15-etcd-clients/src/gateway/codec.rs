@@ -1,16 +1,26 @@
 //! Converts messages between JSON, memory and gRPC, using their descriptors.
 
+use bytes::{Buf, Bytes};
 use prost::Message;
 use prost_reflect::{DeserializeOptions, DynamicMessage, MessageDescriptor, SerializeOptions};
+use tokio::sync::Semaphore;
 use tonic::Status;
 use tonic::codec::{Codec, DecodeBuf, Decoder, EncodeBuf, Encoder};
 
-/// The gRPC codec of a method. The field describes the method's response type.
-pub(super) struct Dynamic(pub(super) MessageDescriptor);
+/// An answer of more than this many bytes is converted on a blocking thread. On a worker of the
+/// runtime, it would hold up other clients, including those that keep leases alive.
+const LARGE: usize = 32 << 10;
+
+/// Limits the concurrent conversions of large answers. Each needs a processor, and many times the
+/// answer's size in memory.
+static CONVERSIONS: Semaphore = Semaphore::const_new(4);
+
+/// The gRPC codec of any method. It leaves the answers encoded, for [`answer_to_json`].
+pub(super) struct Dynamic;
 
 impl Codec for Dynamic {
     type Encode = DynamicMessage;
-    type Decode = DynamicMessage;
+    type Decode = Bytes;
     type Encoder = Writer;
     type Decoder = Dynamic;
 
@@ -19,7 +29,7 @@ impl Codec for Dynamic {
     }
 
     fn decoder(&mut self) -> Dynamic {
-        Dynamic(self.0.clone())
+        Dynamic
     }
 }
 
@@ -37,15 +47,35 @@ impl Encoder for Writer {
 }
 
 impl Decoder for Dynamic {
-    type Item = DynamicMessage;
+    type Item = Bytes;
     type Error = Status;
 
-    fn decode(&mut self, from: &mut DecodeBuf<'_>) -> Result<Option<DynamicMessage>, Status> {
-        let message = DynamicMessage::decode(self.0.clone(), from);
-        message
-            .map(Some)
-            .map_err(|error| Status::internal(error.to_string()))
+    fn decode(&mut self, from: &mut DecodeBuf<'_>) -> Result<Option<Bytes>, Status> {
+        Ok(Some(from.copy_to_bytes(from.remaining())))
     }
+}
+
+/// Converts an encoded message of the type `descriptor` to JSON.
+pub(super) async fn answer_to_json(
+    descriptor: MessageDescriptor,
+    answer: Bytes,
+) -> Result<Vec<u8>, Status> {
+    let is_large = answer.len() > LARGE;
+    let convert = move || {
+        let message = DynamicMessage::decode(descriptor, answer);
+        to_json(&message.map_err(|error| Status::internal(error.to_string()))?)
+    };
+    if !is_large {
+        return convert();
+    }
+    let permit = CONVERSIONS.acquire().await;
+    let converted = tokio::task::spawn_blocking(move || {
+        // The conversion goes on if the client leaves, so it must keep the permit.
+        let _permit = permit;
+        convert()
+    });
+    let converted = converted.await;
+    converted.map_err(|error| Status::internal(error.to_string()))?
 }
 
 /// Reads the next message. Field names may be as in the `.proto` files or in camel case, and
