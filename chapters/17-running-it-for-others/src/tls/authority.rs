@@ -82,7 +82,7 @@ impl Authority {
             create(directory)?;
         }
         let read = |name| {
-            fs::read_to_string(directory.join(name))
+            super::pem::read(&directory.join(name))
                 .map_err(|error| format!("cannot read {name}: {error}"))
         };
         let certificate = read("ca.crt")?;

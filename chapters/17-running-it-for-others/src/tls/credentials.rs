@@ -3,8 +3,6 @@
 //! The rule: new files take effect only if they pass the same checks as at startup.
 
 use std::fmt::Display;
-use std::fs::File;
-use std::io::Read;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
@@ -17,16 +15,15 @@ use tokio_rustls::rustls::crypto::{CryptoProvider, ring};
 use tokio_rustls::rustls::pki_types::pem::PemObject;
 use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName, UnixTime};
 use tokio_rustls::rustls::server::{NoServerSessionStorage, WebPkiClientVerifier};
+use tokio_rustls::rustls::sign::CertifiedKey;
 use tokio_rustls::rustls::{self, ClientConfig, RootCertStore, ServerConfig};
 use x509_parser::parse_x509_certificate;
 
-use super::refusals::explain;
+use super::pem;
+use super::refusals::{KEY_TYPES, explain};
 
 /// How often the files are read again.
 const RELOAD: Duration = Duration::from_secs(1);
-
-/// The maximum size of a file, in bytes.
-const MAX_FILE: u64 = 1 << 20;
 
 /// The files for one port, in the PEM format.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -174,16 +171,8 @@ fn keep_current(files: &Files, mut used: Contents, port: &Port, current: &watch:
 }
 
 fn read(path: &Path) -> Result<Vec<u8>, String> {
-    let mut bytes = Vec::new();
-    let read = File::open(path).and_then(|file| file.take(MAX_FILE + 1).read_to_end(&mut bytes));
-    if read.map_err(|error| unusable(path, error))? as u64 > MAX_FILE {
-        return Err(unusable(path, "it is larger than 1 MiB"));
-    }
-    // Editors on Windows may add a byte order mark.
-    Ok(bytes
-        .strip_prefix(b"\xef\xbb\xbf")
-        .unwrap_or(&bytes)
-        .to_vec())
+    let blocks = pem::read(path).map_err(|why| unusable(path, why))?;
+    Ok(blocks.into_bytes())
 }
 
 fn unusable(path: &Path, why: impl Display) -> String {
@@ -214,6 +203,7 @@ fn parse(files: &Files, contents: &Contents, port: &Port) -> Result<Loaded, Stri
             "expected a private key in the PEM format, without a password",
         )
     })?;
+    check_key(files, &chain, &key)?;
     let mut roots = RootCertStore::empty();
     let mut others: Vec<_> = chain.iter().filter_map(expiry_of).collect();
     if let Some(path) = &files.authority {
@@ -226,12 +216,7 @@ fn parse(files: &Files, contents: &Contents, port: &Port) -> Result<Loaded, Stri
     }
     let roots = Arc::new(roots);
     let expiry = check(&chain, &roots, port).map_err(|why| unusable(&files.certificate, why))?;
-    let wrong_key = |error| match error {
-        rustls::Error::InconsistentKeys(_) => {
-            unusable(&files.key, "the key belongs to another certificate")
-        }
-        error => unusable(&files.key, error),
-    };
+    let wrong_key = |error: rustls::Error| unusable(&files.key, error);
     let verifier = match &files.authority {
         Some(path) => WebPkiClientVerifier::builder_with_provider(Arc::clone(&roots), provider())
             .build()
@@ -262,6 +247,35 @@ fn parse(files: &Files, contents: &Contents, port: &Port) -> Result<Loaded, Stri
         client: Arc::new(client),
         expiry: others.into_iter().fold(expiry, Ord::min),
     })
+}
+
+/// Checks that `key` is supported, and belongs to the first certificate of `chain`.
+fn check_key(
+    files: &Files,
+    chain: &[CertificateDer<'static>],
+    key: &PrivateKeyDer<'static>,
+) -> Result<(), String> {
+    let key = provider().key_provider.load_private_key(key.clone_key());
+    let key = key.map_err(|_| {
+        let why = format!("the key is damaged, or its type is not supported. Use {KEY_TYPES}");
+        unusable(&files.key, why)
+    })?;
+    let mut matches = chain.iter().map(|certificate| {
+        CertifiedKey::new(vec![certificate.clone()], Arc::clone(&key)).keys_match()
+    });
+    match matches.next() {
+        None | Some(Ok(())) => Ok(()),
+        Some(Err(_)) if matches.any(|later| later.is_ok()) => Err(unusable(
+            &files.certificate,
+            "the certificates are in the wrong order. Put this member's certificate first, and \
+             its authorities after it",
+        )),
+        Some(Err(rustls::Error::InconsistentKeys(_))) => Err(unusable(
+            &files.key,
+            "the key belongs to another certificate",
+        )),
+        Some(Err(error)) => Err(unusable(&files.certificate, explain(&error))),
+    }
 }
 
 fn expiry_of(certificate: &CertificateDer<'_>) -> Option<OffsetDateTime> {

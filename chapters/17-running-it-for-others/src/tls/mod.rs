@@ -6,6 +6,7 @@
 pub mod authority;
 mod connections;
 mod credentials;
+mod pem;
 mod refusals;
 
 pub use connections::{Connections, Listener, Stream};

@@ -12,6 +12,10 @@ const QUIET: Duration = Duration::from_secs(60);
 /// The maximum number of refusals that are logged within [`QUIET`].
 const MAX_LOGGED: usize = 100;
 
+/// The keys that the cryptography provider supports.
+pub(super) const KEY_TYPES: &str =
+    "ECDSA with the curve P-256 or P-384, Ed25519, or RSA with 2048 to 4096 bits";
+
 /// Says what is wrong, in terms that an operator can act on.
 pub(super) fn explain(error: &Error) -> String {
     use CertificateError as Certificate;
@@ -30,6 +34,28 @@ pub(super) fn explain(error: &Error) -> String {
         Error::InvalidCertificate(Certificate::NotValidForNameContext { expected, .. }) => {
             return format!("the certificate is not valid for {}", expected.to_str());
         }
+        Error::InvalidCertificate(
+            Certificate::UnsupportedSignatureAlgorithmContext { .. }
+            | Certificate::UnsupportedSignatureAlgorithmForPublicKeyContext { .. },
+        ) => {
+            return format!(
+                "the certificate's signature is of a type that is not supported. Its authority \
+                 must use SHA-256 or better, and {KEY_TYPES}"
+            );
+        }
+        // `rustls` has no variants for these two causes, and does not export their type.
+        Error::InvalidCertificate(Certificate::Other(cause)) => match &*format!("{:?}", cause.0) {
+            "CaUsedAsEndEntity" => {
+                "the certificate is that of an authority (CA:TRUE), like the self-signed ones from \
+                 `openssl req -x509`. Use a certificate that an authority has signed, or create it \
+                 with `-addext basicConstraints=critical,CA:FALSE`"
+            }
+            "UnsupportedCertVersion" => {
+                "the certificate has X.509 version 1, which is not supported. Issue it again with \
+                 a subjectAltName extension"
+            }
+            _ => return error.to_string(),
+        },
         Error::AlertReceived(AlertDescription::UnknownCA) => {
             "the other side does not trust this member's authority"
         }
