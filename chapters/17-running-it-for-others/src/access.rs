@@ -10,6 +10,9 @@ use std::path::PathBuf;
 use crate::tls::authority::GOSSIP_KEY;
 use crate::tls::{Connections, Credentials, Files, Port};
 
+/// The ways to write "true" in etcd.
+const TRUE: [&str; 6] = ["true", "True", "TRUE", "t", "T", "1"];
+
 #[derive(Debug, clap::Args)]
 #[command(next_help_heading = "TLS")]
 pub(crate) struct Access {
@@ -49,7 +52,7 @@ pub(crate) struct Access {
 
     /// Accepted for compatibility: --trusted-ca-file implies it
     #[arg(long, env = "ETCD_CLIENT_CERT_AUTH", num_args = 0..=1, require_equals = true)]
-    #[arg(value_name = "true", value_parser = ["true"], default_missing_value = "true")]
+    #[arg(value_name = "true", value_parser = TRUE, default_missing_value = "true")]
     #[arg(requires = "trusted_ca_file", hide_possible_values = true)]
     client_cert_auth: Option<String>,
 
@@ -78,7 +81,7 @@ pub(crate) struct Access {
 
     /// Accepted for compatibility: --peer-trusted-ca-file implies it
     #[arg(long, env = "ETCD_PEER_CLIENT_CERT_AUTH", num_args = 0..=1, require_equals = true)]
-    #[arg(value_name = "true", value_parser = ["true"], default_missing_value = "true")]
+    #[arg(value_name = "true", value_parser = TRUE, default_missing_value = "true")]
     #[arg(requires = "peer_trusted_ca_file", hide_possible_values = true)]
     peer_client_cert_auth: Option<String>,
 

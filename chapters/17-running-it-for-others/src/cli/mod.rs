@@ -10,6 +10,7 @@ use std::time::Duration;
 use ch13_replicated_calculator::address::address;
 use ch15_etcd_clients::cli::Options;
 use ch15_etcd_clients::client::host_and_port;
+use ch15_etcd_clients::environment;
 use ch15_etcd_clients::running::runtime;
 use clap::error::ErrorKind;
 use clap::{ArgMatches, CommandFactory, FromArgMatches, Parser};
@@ -182,14 +183,14 @@ impl Cli {
 
 /// The whole program.
 pub fn main() -> ExitCode {
-    let typed = command().get_matches();
+    let typed = environment::adapt(command()).get_matches();
     let mut cli = Cli::from_arg_matches(&typed).unwrap_or_else(|error| error.exit());
     let result = if let Some(command) = cli.command.take() {
         // If standard error is closed, only the exit code reports the error.
         block_on(command.run()).map_err(|why| drop(writeln!(io::stderr(), "error: {why}")))
     } else {
         logs::start(cli.monitoring.log_format, cli.monitoring.log_level);
-        let plan = cli.plan(&typed);
+        let plan = environment::check(&command()).and_then(|()| cli.plan(&typed));
         let plan =
             plan.unwrap_or_else(|why| command().error(ErrorKind::ValueValidation, why).exit());
         block_on(running::run(plan)).map_err(|why| tracing::error!("{why}"))
