@@ -8,6 +8,7 @@
 //! | [`import`] | creates a node from the data of another program |
 //! | [`offline`] | reads the state of a stopped node |
 //! | [`once`] | safe retries for clients outside the process |
+//! | [`text`] | reads text files that people edit |
 //! | [`timeline`] | shows where a slow request spent its time |
 //! | `replica` | the replicated state: your state machine, client sessions and members |
 //! | `core` | all decisions, without clocks, disks or networks |
@@ -27,6 +28,7 @@ pub mod once;
 mod replica;
 pub mod store;
 pub mod testing;
+pub mod text;
 pub mod timeline;
 pub mod transport;
 pub mod wal;

@@ -16,7 +16,7 @@ use tracing_subscriber::EnvFilter;
 
 use crate::compaction::retention;
 use crate::embed::Settings;
-use crate::{backup, demo, running};
+use crate::{backup, demo, environment, running};
 
 /// The default interval of the leader's heartbeats, in milliseconds.
 const HEARTBEAT: u64 = 100;
@@ -313,7 +313,7 @@ fn reserve_number() -> Result<(u16, Option<TcpListener>), String> {
 
 /// Runs the program.
 pub async fn main() -> ExitCode {
-    let cli = Cli::parse();
+    let cli: Cli = environment::parse();
     let log = EnvFilter::builder().with_default_directive(LevelFilter::WARN.into());
     tracing_subscriber::fmt()
         .with_env_filter(log.from_env_lossy())
@@ -324,7 +324,7 @@ pub async fn main() -> ExitCode {
         None if cli.options.demo => demo::run().await,
         None => {
             let join = cli.options.join.clone();
-            match cli.options.settings() {
+            match environment::check(&Cli::command()).and_then(|()| cli.options.settings()) {
                 Ok((settings, reserved)) => running::run(settings, reserved, join).await,
                 Err(why) => Cli::command().error(ErrorKind::ValueValidation, why).exit(),
             }

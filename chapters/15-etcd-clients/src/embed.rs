@@ -23,7 +23,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
-use raft_node::transport::Transport;
+use raft_node::transport::{Transport, bind_tcp};
 use raft_node::{Builder, Node};
 use tokio::net::TcpListener;
 use tokio::sync::watch;
@@ -37,6 +37,7 @@ use crate::compaction::compact;
 use crate::http::Site;
 use crate::member::{Member, PATIENCE};
 use crate::metrics::Metrics;
+use crate::node_runtime;
 use crate::proto::etcdserverpb as pb;
 use crate::server::{Limits, serve};
 use crate::services::services;
@@ -125,7 +126,7 @@ impl Settings {
     pub fn listen_for_clients(&self) -> Result<Vec<std::net::TcpListener>, String> {
         let mut listeners = Vec::new();
         for address in &self.clients {
-            let listener = std::net::TcpListener::bind(address).map_err(|error| {
+            let listener = bind_tcp(address, &self.clients).map_err(|error| {
                 format!(
                     "cannot listen for clients at {address}: {error}. Choose another address with \
                      --listen-client-urls"
@@ -339,16 +340,18 @@ async fn start_node<T: Transport>(
     for address in &settings.create_with {
         node = node.bootstrap_with(address);
     }
-    let node = configure(node).start().await.map_err(|error| {
-        let why = error.to_string();
-        if why.starts_with("cannot listen") {
-            format!("{why}. Choose another address for the members with --listen-peer-urls")
-        } else if why.contains("already belongs to a cluster") {
-            format!("{why}: start it with --initial-cluster-state existing")
-        } else {
-            why
-        }
-    })?;
+    let node = node_runtime::attach(configure(node).start())
+        .await?
+        .map_err(|error| {
+            let why = error.to_string();
+            if why.starts_with("cannot listen") {
+                format!("{why}. Choose another address for the members with --listen-peer-urls")
+            } else if why.contains("already belongs to a cluster") {
+                format!("{why}: start it with --initial-cluster-state existing")
+            } else {
+                why
+            }
+        })?;
     if is_new {
         node.joined().await.map_err(|error| error.to_string())?;
         // The founder serves no client before a majority of the initial members has joined it.

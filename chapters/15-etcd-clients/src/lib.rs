@@ -8,10 +8,10 @@
 //! | [`lock`], [`election`] | the services for clients that coordinate their work |
 //! | [`cluster`], [`maintenance`], [`auth`] | the services for operators |
 //! | [`proto`], [`convert`], [`problem`] | etcd's messages and errors |
-//! | [`services`], [`calls`], [`metrics`] | what all gRPC calls have in common |
+//! | [`services`], [`calls`], [`metrics`], [`limit_log`] | what all gRPC calls have in common |
 //! | [`server`], `authority`, [`http`], [`gateway`] | the client port |
-//! | [`embed`], [`client`], [`backup`] | starting members, also from other programs |
-//! | [`cli`], [`running`], [`demo`] | the program |
+//! | [`embed`], [`node_runtime`], [`client`], [`backup`] | starting members, also from other programs |
+//! | [`cli`], [`environment`], [`running`], [`demo`] | the program |
 
 pub mod auth;
 mod authority;
@@ -25,14 +25,17 @@ pub mod convert;
 pub mod demo;
 pub mod election;
 pub mod embed;
+pub mod environment;
 pub mod gateway;
 pub mod http;
 pub mod kv;
 pub mod lease;
+pub mod limit_log;
 pub mod lock;
 pub mod maintenance;
 pub mod member;
 pub mod metrics;
+pub mod node_runtime;
 pub mod problem;
 pub mod proto;
 pub mod running;

@@ -5,7 +5,13 @@ use std::process::ExitCode;
 
 use ch13_replicated_calculator::ending::signal;
 use ch15_etcd_clients::cli::Options;
+<<<<<<< Updated upstream
 use ch15_etcd_clients::client::resolve_join;
+=======
+use ch15_etcd_clients::client::peers_of;
+use ch15_etcd_clients::embed::has_member;
+use ch15_etcd_clients::environment;
+>>>>>>> Stashed changes
 use clap::error::ErrorKind;
 use clap::{CommandFactory, Parser};
 use raft_node::transport::Tcp;
@@ -48,7 +54,7 @@ pub async fn main() -> ExitCode {
         command,
         store,
         gossip,
-    } = Cli::parse();
+    } = environment::parse();
     let level = if store.demo {
         "error"
     } else {
@@ -73,7 +79,8 @@ pub async fn main() -> ExitCode {
 async fn serve(options: Options, args: &Args) -> Result<(), String> {
     let join = options.join.clone();
     let invalid = |why| Cli::command().error(ErrorKind::ValueValidation, why).exit();
-    let (mut settings, listener) = options.settings().unwrap_or_else(invalid);
+    let checked = environment::check(&Cli::command()).and_then(|()| options.settings());
+    let (mut settings, listener) = checked.unwrap_or_else(invalid);
     let starting = async {
         if let Some(client) = join {
             resolve_join(&Tcp, &client, &mut settings).await?;

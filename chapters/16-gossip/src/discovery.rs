@@ -205,7 +205,7 @@ async fn bind(listen: &str, wire: &Wire) -> Result<Socket, String> {
     const ATTEMPTS: usize = 100;
     let address = resolve(listen, None).await?[0];
     for _ in 0..ATTEMPTS {
-        let socket = Socket::bind(address, wire.clone()).await;
+        let socket = Socket::bind(address, wire.clone());
         let socket = socket.map_err(|error| {
             format!("cannot listen for gossip at {listen}: {error}. Choose another peer address")
         })?;

@@ -5,6 +5,7 @@ use std::io;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::time::Duration;
 
+use raft_node::transport::bind_udp;
 use tokio::net::UdpSocket;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout};
@@ -19,24 +20,33 @@ const WARN_AGAIN: Duration = Duration::from_secs(10);
 
 pub(crate) struct Socket {
     udp: UdpSocket,
+    /// Whether `udp` is an IPv6 socket, on which IPv4 nodes have mapped addresses.
+    is_ipv6: bool,
     pub(crate) wire: Wire,
     pub(crate) address: SocketAddr,
     next_warning: Instant,
 }
 
 impl Socket {
-    pub(crate) async fn bind(address: SocketAddr, wire: Wire) -> io::Result<Self> {
-        let udp = UdpSocket::bind(address).await?;
+    pub(crate) fn bind(mut address: SocketAddr, wire: Wire) -> io::Result<Self> {
+        let udp = bind_udp(address)?;
+        udp.set_nonblocking(true)?;
+        let bound = udp.local_addr()?;
+        address.set_port(bound.port());
         Ok(Socket {
-            address: udp.local_addr()?,
-            udp,
+            address,
+            udp: UdpSocket::from_std(udp)?,
+            is_ipv6: bound.is_ipv6(),
             wire,
             next_warning: Instant::now(),
         })
     }
 
     /// Sends a packet. A failure counts as a lost packet.
-    pub(crate) async fn send(&self, to: SocketAddr, packet: &Packet) {
+    pub(crate) async fn send(&self, mut to: SocketAddr, packet: &Packet) {
+        if let (true, IpAddr::V4(ip)) = (self.is_ipv6, to.ip()) {
+            to.set_ip(ip.to_ipv6_mapped().into());
+        }
         if let Some(datagram) = self.wire.encode(packet)
             && let Err(error) = self.udp.send_to(&datagram, to).await
         {
@@ -49,8 +59,11 @@ impl Socket {
         let mut buffer = vec![0; MAX_DATAGRAM];
         loop {
             match self.udp.recv_from(&mut buffer).await {
-                Ok((size, from)) => match self.wire.decode(&mut buffer[..size]) {
-                    Ok(packet) => return (from, packet),
+                Ok((size, mut from)) => match self.wire.decode(&mut buffer[..size]) {
+                    Ok(packet) => {
+                        from.set_ip(from.ip().to_canonical());
+                        return (from, packet);
+                    }
                     Err(why) => self.warn(from, why),
                 },
                 // Some systems report here that an earlier packet could not be delivered.
@@ -80,7 +93,7 @@ pub(crate) async fn ask(
         IpAddr::V4(_) => Ipv4Addr::UNSPECIFIED.into(),
         IpAddr::V6(_) => Ipv6Addr::UNSPECIFIED.into(),
     };
-    let mut socket = Socket::bind((own, 0).into(), wire.clone()).await.ok()?;
+    let mut socket = Socket::bind((own, 0).into(), wire.clone()).ok()?;
     let number = random();
     let asking = async {
         loop {

@@ -11,9 +11,11 @@ use ch13_replicated_calculator::ending::signal;
 use ch15_etcd_clients::client::resolve_join;
 use ch15_etcd_clients::embed::{Server, Settings};
 use ch15_etcd_clients::member::PATIENCE;
+use ch15_etcd_clients::node_runtime::attach;
 use ch15_etcd_clients::running::say;
 use ch15_etcd_clients::server::{Limits, serve_with};
 use ch16_gossip::Gossip;
+use raft_node::transport::bind_tcp;
 use tokio::net::TcpListener as Listener;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
@@ -138,7 +140,7 @@ async fn start(
         resolve_join(clients, &member, &mut settings).await?;
     }
     let prepared = match gossip {
-        Some(gossip) => Some(gossip.prepare(&settings.directory, &settings.peers).await?),
+        Some(gossip) => Some(attach(gossip.prepare(&settings.directory, &settings.peers)).await??),
         None => None,
     };
     let starting = Server::start_with(Vec::new(), settings, |node| {
@@ -149,7 +151,8 @@ async fn start(
         }
     });
     let server = starting.await?;
-    let gossip = prepared.map(|prepared| prepared.run(server.member().node().clone()));
+    let node = server.member().node().clone();
+    let gossip = attach(async { prepared.map(|prepared| prepared.run(node)) }).await?;
     Ok((server, gossip))
 }
 
@@ -164,7 +167,7 @@ fn listen(
     let mut open = |address: &str| {
         let listener = reserved
             .take()
-            .map_or_else(|| TcpListener::bind(address), Ok)?;
+            .map_or_else(|| bind_tcp(address, addresses), Ok)?;
         listener.set_nonblocking(true)?;
         // Keep the host as it was typed, because the certificate may not list the host's IP
         // address.
