@@ -5,13 +5,8 @@ use std::process::ExitCode;
 
 use ch13_replicated_calculator::ending::signal;
 use ch15_etcd_clients::cli::Options;
-<<<<<<< Updated upstream
 use ch15_etcd_clients::client::resolve_join;
-=======
-use ch15_etcd_clients::client::peers_of;
-use ch15_etcd_clients::embed::has_member;
 use ch15_etcd_clients::environment;
->>>>>>> Stashed changes
 use clap::error::ErrorKind;
 use clap::{CommandFactory, Parser};
 use raft_node::transport::Tcp;
