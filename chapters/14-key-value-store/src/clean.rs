@@ -1,5 +1,6 @@
 //! Frees the space of compacted changes, a little at a time and in the background.
 
+use std::collections::BTreeMap;
 use std::io;
 use std::sync::atomic::Ordering::Relaxed;
 
@@ -13,17 +14,22 @@ use crate::reader::Shared;
 use crate::tables::{CHANGES, META, PAST, SUMMARIES, number, put_number};
 use crate::{record, summary};
 
-/// The limits for the number of changes that one database transaction examines. The upper one keeps
-/// the transaction short, because a save has to wait for it to end.
-const MIN_STEP: usize = 32;
+/// The maximum number of changes that one database transaction examines. The limit keeps the
+/// transaction short, because a save has to wait for it to end.
 const MAX_STEP: usize = 2_000;
+
+/// A transaction also ends once it has examined this many bytes.
+const MAX_STEP_BYTES: usize = 32 << 20;
+
+/// The number of changes that a transaction may always delete.
+const MIN_STEP: usize = 32;
 
 /// A cleanup in progress. It covers the changes up to revision `to`, and resumes at `next`.
 #[derive(Clone, Copy)]
 pub(crate) struct Cleaning {
     to: Revision,
     next: Place,
-    /// The number of changes that the next step examines.
+    /// The number of changes that the next step may delete.
     count: usize,
 }
 
@@ -65,11 +71,12 @@ pub(crate) fn step(progress: &mut Option<Cleaning>, shared: &Shared) -> io::Resu
         return Ok(Step::Postponed);
     }
     let before = file.disk.bytes_written();
-    let next = delete_outdated(&file, cleaning)?;
+    let (deleted, next) = delete_outdated(&file, cleaning)?;
     let written = file.disk.bytes_written() - before;
     file.bytes_cleaned.fetch_add(written, Relaxed);
     shared.refresh(0)?;
-    let count = cleaning.count as u64 * allowance / written.max(allowance / 2);
+    // Aim for the allowance, but speed up gradually.
+    let count = deleted as u64 * allowance / written.max(allowance / 2);
     let count = usize::try_from(count).unwrap_or(MAX_STEP);
     *progress = next.map(|next| Cleaning {
         next,
@@ -83,55 +90,58 @@ pub(crate) fn step(progress: &mut Option<Cleaning>, shared: &Shared) -> io::Resu
 }
 
 /// Examines the next changes at or before the compaction revision, and deletes earlier changes to
-/// the same keys. Returns where to resume, or `None` if the cleanup is complete.
-fn delete_outdated(file: &File, cleaning: Cleaning) -> io::Result<Option<Place>> {
+/// the same keys. Returns how many it has deleted, and where to resume unless the cleanup is
+/// complete.
+fn delete_outdated(file: &File, cleaning: Cleaning) -> io::Result<(usize, Option<Place>)> {
     let Cleaning { to, next, count } = cleaning;
     let txn = file.begin_write()?;
     let mut meta = txn.open_table(META).map_err(failed)?;
     let mut changes = txn.open_table(CHANGES).map_err(failed)?;
     let mut past = txn.open_table(PAST).map_err(failed)?;
     let mut summaries = txn.open_table(SUMMARIES).map_err(failed)?;
-    let (mut found, mut unneeded, mut freed) = (Vec::new(), Vec::new(), 0);
-    for change in changes
-        .range(next..=(to, u32::MAX))
-        .map_err(failed)?
-        .take(count)
-    {
+    let (mut unneeded, mut bytes_read, mut resume) = (BTreeMap::new(), 0, None);
+    let rest = changes.range(next..=(to, u32::MAX)).map_err(failed)?;
+    for (examined, change) in rest.enumerate() {
         let (place, bytes) = change.map_err(failed)?;
-        let (key, kv) = record::decode(bytes.value(), place.value().0)?;
-        found.push((place.value(), key, kv.is_none()));
-    }
-    // ANCHOR: clean
-    // Once compaction has reached a change, no read can see the earlier changes to the same key.
-    for (place, key, is_delete) in &found {
+        let (place, bytes) = (place.value(), bytes.value());
+        if examined == MAX_STEP || bytes_read >= MAX_STEP_BYTES || unneeded.len() >= count {
+            resume = Some(place);
+            break;
+        }
+        bytes_read += bytes.len();
+        let (key, kv) = record::decode(bytes, place.0)?;
+        // ANCHOR: clean
+        // Once compaction has reached a change, no read can see the earlier changes to the same key.
         let older = (&key[..], Revision::MIN)..(&key[..], place.0);
-        for version in past.range(older).map_err(failed)? {
+        for version in past.range(older).map_err(failed)?.rev() {
             let (version, position) = version.map_err(failed)?;
-            unneeded.push((key, (version.value().1, position.value())));
+            let older = (version.value().1, position.value());
+            if unneeded.insert(older, key.clone()).is_some() {
+                break;
+            }
         }
         // If the change is a deletion, remove it too, unless it is in the revision `to` itself:
         // watchers may still ask for the changes of that revision.
-        if *is_delete && place.0 < to {
-            unneeded.push((key, *place));
+        if kv.is_none() && place.0 < to {
+            unneeded.insert(place, key);
         }
-        for (key, place) in unneeded.drain(..) {
-            past.remove((&key[..], place.0)).map_err(failed)?;
-            let removed = changes.remove(place).map_err(failed)?;
-            freed += removed.map_or(0, |bytes| record::size(bytes.value()));
-            summary::remove(&mut summaries, place)?;
-        }
+        // ANCHOR_END: clean
     }
-    // ANCHOR_END: clean
+    let mut freed = 0;
+    for (place, key) in &unneeded {
+        past.remove((&key[..], place.0)).map_err(failed)?;
+        let removed = changes.remove(place).map_err(failed)?;
+        freed += removed.map_or(0, |bytes| record::size(bytes.value()));
+        summary::remove(&mut summaries, *place)?;
+    }
     drop((changes, past, summaries));
     let bytes = number(&meta, "bytes")?.unwrap_or(0);
     let freed = Revision::try_from(freed).unwrap_or(Revision::MAX);
     put_number(&mut meta, "bytes", bytes.saturating_sub(freed))?;
-    let is_done = found.len() < count;
-    if is_done {
+    if resume.is_none() {
         put_number(&mut meta, "cleaned", to)?;
     }
     drop(meta);
     txn.commit().map_err(failed)?;
-    let last = found.last().filter(|_| !is_done);
-    Ok(last.map(|((revision, position), ..)| (*revision, position.saturating_add(1))))
+    Ok((unneeded.len(), resume))
 }

@@ -205,11 +205,12 @@ impl Worker {
         if let Err(error) = file.disk.flush() {
             return self.stall(&file, error);
         }
-        // When space is short, spend it only on work that frees some.
+        // When space is short, leave it to the log, except for work that frees space or memory.
         let is_tight = file.disk.is_tight();
+        let may_index = !is_tight || has_garbage || shared.layers() > MAX_LAYERS;
         let step = if is_tight && clean::step(&mut self.cleaning, shared)? == Step::Worked
             || !is_tight && write_ahead(&mut written, shared)?
-            || self.index(shared)?
+            || may_index && self.index(shared)?
         {
             Step::Worked
         } else {

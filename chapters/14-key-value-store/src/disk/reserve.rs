@@ -29,14 +29,14 @@ impl Reserve {
         Reserve(Some(store.with_extension("reserve")))
     }
 
-    /// Makes the reserve a quarter of `size`, the size of the store. Returns whether it is complete.
+    /// Makes the reserve half of `size`, the size of the store. Returns whether it is complete.
     pub(super) fn adjust(&self, size: u64) -> bool {
         let Some(path) = &self.0 else { return true };
         if size < STEP {
             let _ = fs::remove_file(path);
             return true;
         }
-        resize(path, (size / 4).next_multiple_of(STEP).min(MAX)).is_ok()
+        resize(path, (size / 2).next_multiple_of(STEP).min(MAX)).is_ok()
     }
 
     /// Returns a part of the reserve to the file system. Returns `false` if nothing was left.
