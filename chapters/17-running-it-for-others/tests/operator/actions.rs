@@ -1,0 +1,512 @@
+//! The operator's actions. Where a member refuses to run, the operator follows the manual.
+
+use std::fs;
+use std::path::PathBuf;
+use std::process::Command;
+use std::time::{Duration, Instant};
+
+use rand::rngs::StdRng;
+use rand::seq::{IndexedRandom, SliceRandom};
+use rand::{RngExt, SeedableRng};
+
+use crate::common::support::{Member, PROGRAM, Sandbox, output, until};
+use crate::hosts::Host;
+use crate::ledger::{Ledger, Writes};
+
+#[derive(Clone, Copy, Debug)]
+enum Action {
+    Kill,
+    KillAll,
+    Restart,
+    ChangeOptions,
+    Wipe,
+    Clone,
+    Move,
+    MoveAll,
+    FillDisk,
+    FillAllDisks,
+    Compact,
+    Defragment,
+    BackUp,
+    RestoreOnOne,
+    RestoreOnAll,
+    /// Writes more than a segment of the log, so that a member that is away needs a snapshot.
+    Flood,
+    Upgrade,
+}
+
+/// The actions of every round, after the upgrade.
+const EVERY_ROUND: [Action; 16] = {
+    use Action::*;
+    [
+        Kill,
+        KillAll,
+        Restart,
+        ChangeOptions,
+        Wipe,
+        Clone,
+        Move,
+        MoveAll,
+        FillDisk,
+        FillAllDisks,
+        Compact,
+        Defragment,
+        BackUp,
+        RestoreOnOne,
+        RestoreOnAll,
+        Flood,
+    ]
+};
+
+/// The actions that the previous release is known to survive.
+const DURING_THE_UPGRADE: [Action; 5] = {
+    use Action::*;
+    [Kill, KillAll, Restart, Compact, BackUp]
+};
+
+/// Each round repeats this many of these actions. They are quick, and the first two leave a host
+/// impaired during the next ones.
+const REPEATED: (usize, [Action; 6]) = {
+    use Action::*;
+    (
+        6,
+        [Kill, FillDisk, ChangeOptions, Compact, Defragment, BackUp],
+    )
+};
+
+const OPTIONS: [&str; 6] = [
+    "",
+    "--snapshot-count 5",
+    "--snapshot-count 100 --initial-cluster-state existing",
+    "--snapshot-count 30 --auto-compaction-retention 2s",
+    "--election-timeout 1500",
+    "--initial-cluster-token another",
+];
+
+/// Three hosts, and the operator's notes.
+pub(crate) struct Operator {
+    hosts: [Host; 3],
+    /// The host that is down or has a full disk. The other two must serve.
+    impaired: Option<usize>,
+    /// The members at addresses that are no longer used. They keep their ports reserved.
+    retired: Vec<Member>,
+    /// The backup files, and the writes that were acknowledged before each one began.
+    backups: Vec<(String, Writes)>,
+    ledger: Ledger,
+    random: StdRng,
+    seed: u64,
+    previous: Option<PathBuf>,
+    start: Instant,
+    history: Vec<String>,
+    sandbox: Sandbox,
+}
+
+impl Operator {
+    /// Returns `None` if this system has no small disks.
+    pub(crate) fn new(seed: u64, previous: Option<PathBuf>) -> Option<Self> {
+        let (sandbox, ledger) = (Sandbox::new(), Ledger::default());
+        let host = |name| Host::new(&sandbox, name, name, &ledger);
+        Some(Operator {
+            hosts: [host("a")?, host("b")?, host("c")?],
+            impaired: None,
+            retired: Vec::new(),
+            backups: Vec::new(),
+            ledger,
+            random: StdRng::seed_from_u64(seed),
+            seed,
+            previous,
+            start: Instant::now(),
+            history: Vec::new(),
+            sandbox,
+        })
+    }
+
+    /// Runs one round.
+    pub(crate) async fn run(&mut self) {
+        for host in &mut self.hosts {
+            host.member.program = self.previous.clone().unwrap_or(PROGRAM.into());
+        }
+        self.note("Start");
+        self.repair().await;
+        let mut order = [0, 1, 2];
+        order.shuffle(&mut self.random);
+        self.perform(Action::BackUp, order[0]).await;
+        for host in order {
+            self.perform(Action::Upgrade, host).await;
+            let action = *DURING_THE_UPGRADE.choose(&mut self.random).unwrap();
+            let host = self.random.random_range(0..3);
+            self.perform(action, host).await;
+        }
+
+        let mut actions = EVERY_ROUND.to_vec();
+        actions.extend((0..REPEATED.0).map(|_| *REPEATED.1.choose(&mut self.random).unwrap()));
+        actions.shuffle(&mut self.random);
+        for action in actions {
+            let host = self.random.random_range(0..3);
+            self.perform(action, host).await;
+        }
+        self.note("End");
+        self.repair().await;
+        let (seconds, writes) = (self.start.elapsed().as_secs(), self.ledger.writes().len());
+        eprintln!(
+            "seed {} passed in {seconds} s, with {writes} keys",
+            self.seed
+        );
+    }
+
+    fn note(&mut self, text: &str) {
+        let seconds = self.start.elapsed().as_secs_f64();
+        let time = time::OffsetDateTime::now_utc().time().truncate_to_second();
+        self.history.push(format!("{time} {seconds:6.1} s  {text}"));
+    }
+
+    async fn perform(&mut self, action: Action, at: usize) {
+        let impaired = self.impaired.map(|at| self.hosts[at].name);
+        self.note(&format!(
+            "{action:?} {} (impaired: {impaired:?})",
+            self.hosts[at].name
+        ));
+        match action {
+            Action::Kill => {
+                self.impair(at).await;
+                self.hosts[at].kill().await;
+            }
+            Action::KillAll => {
+                self.kill_all().await;
+                self.restart_healthy().await;
+            }
+            Action::Restart => self.restart(at).await,
+            Action::Upgrade => {
+                self.impair(at).await;
+                self.hosts[at].member.program = PROGRAM.into();
+                self.restart(at).await;
+            }
+            Action::ChangeOptions => {
+                let options = OPTIONS.choose(&mut self.random).unwrap();
+                self.note(&format!("    to `{options}`"));
+                self.hosts[at].options = (*options).to_owned();
+                self.restart(at).await;
+            }
+            Action::Wipe => {
+                self.impair(at).await;
+                self.hosts[at].wipe().await;
+                self.check().await;
+                self.repair().await;
+            }
+            Action::Clone => self.start_clone(at).await,
+            Action::Move => {
+                self.impair(at).await;
+                self.change_address(at).await;
+                self.repair().await;
+            }
+            Action::MoveAll => {
+                for at in 0..3 {
+                    self.change_address(at).await;
+                }
+                self.restart_healthy().await;
+            }
+            Action::FillDisk => {
+                self.impair(at).await;
+                self.fill_disk(at).await;
+            }
+            Action::FillAllDisks => {
+                for at in 0..3 {
+                    self.fill_disk(at).await;
+                }
+                self.repair().await;
+            }
+            Action::Compact => self.compact(self.healthy(at)).await,
+            Action::Defragment => self.hosts[self.healthy(at)]
+                .client()
+                .defragment()
+                .await
+                .unwrap(),
+            Action::BackUp => self.back_up(self.healthy(at)).await,
+            Action::RestoreOnOne => self.restore_on_one(at).await,
+            Action::RestoreOnAll => self.restore_on_all(at).await,
+            Action::Flood => self.flood(self.healthy(at)).await,
+        }
+        self.check().await;
+    }
+
+    /// Checks every host that is not impaired.
+    async fn check(&mut self) {
+        for at in (0..3).filter(|at| Some(*at) != self.impaired) {
+            self.hosts[at].check().await;
+        }
+    }
+
+    /// The host `at`, or the next one if that is impaired.
+    fn healthy(&self, at: usize) -> usize {
+        (at + usize::from(self.impaired == Some(at))) % 3
+    }
+
+    /// Prepares for trouble on one host. Three members survive only one failure at a time.
+    async fn impair(&mut self, at: usize) {
+        if self.impaired.is_some_and(|other| other != at) {
+            self.repair().await;
+        }
+        self.impaired = Some(at);
+    }
+
+    fn list(&self) -> String {
+        self.hosts.each_ref().map(Host::listing).join(",")
+    }
+
+    async fn start(&mut self, at: usize) {
+        let list = self.list();
+        self.hosts[at].start(&list).await;
+    }
+
+    async fn kill_all(&mut self) {
+        for host in &mut self.hosts {
+            host.kill().await;
+        }
+    }
+
+    async fn restart_healthy(&mut self) {
+        for at in 0..3 {
+            if Some(at) != self.impaired {
+                self.start(at).await;
+            }
+        }
+    }
+
+    async fn restart(&mut self, at: usize) {
+        self.repair().await;
+        self.hosts[at].stop().await;
+        self.start(at).await;
+    }
+
+    /// Frees all disks, starts all members, and checks that they become three equal voters.
+    async fn repair(&mut self) {
+        let full = self
+            .hosts
+            .each_ref()
+            .map(|host| host.disk.free() < 32 << 20);
+        for host in &self.hosts {
+            host.disk.release();
+        }
+        self.impaired = None;
+        self.restart_healthy().await;
+        // A member whose disk was full may have been about to stop.
+        let mut may_stop = full;
+        let list = self.list();
+        until("three voters without an alarm", async || {
+            for (host, may_stop) in self.hosts.iter_mut().zip(&mut may_stop) {
+                if !host.is_running() {
+                    assert!(std::mem::take(may_stop), "{} has stopped", host.label);
+                    host.start(&list).await;
+                }
+            }
+            let mut peers = self
+                .hosts
+                .each_ref()
+                .map(|host| format!("http://{}", host.member.peer));
+            peers.sort();
+            for host in &self.hosts {
+                let tolerance = host.member.metric("raft_kv_failure_tolerance").await;
+                tolerance.filter(|tolerance| *tolerance > 0.5)?;
+            }
+            let client = self.hosts[0].client();
+            if full.contains(&true) {
+                client.disarm().await.ok()?;
+            }
+            let members = client.members().await.ok()?;
+            let mut listed: Vec<_> = members
+                .iter()
+                .map(|member| member.peer_ur_ls.concat())
+                .collect();
+            listed.sort();
+            (listed == peers && members.iter().all(|member| !member.is_learner)).then_some(())
+        })
+        .await;
+        self.check().await;
+        self.compare_hashes().await;
+    }
+
+    async fn compare_hashes(&self) {
+        let clients = self.hosts.each_ref().map(Host::client);
+        let hashes = until("three hashes of the same history", async || {
+            let revision = clients[0].list("none", 0).await.ok()?.header?.revision;
+            let mut answers = Vec::new();
+            for client in &clients {
+                client.list("none", 0).await.ok()?;
+                answers.push(client.hash(revision).await.ok()?);
+            }
+            let compacted = answers[0].compact_revision;
+            let is_comparable = answers
+                .iter()
+                .all(|answer| answer.compact_revision == compacted);
+            is_comparable.then(|| answers.iter().map(|answer| answer.hash).collect::<Vec<_>>())
+        })
+        .await;
+        assert_eq!(hashes, [hashes[0]; 3], "the members differ");
+    }
+
+    async fn change_address(&mut self, at: usize) {
+        let host = &mut self.hosts[at];
+        host.kill().await;
+        host.label += "'";
+        let moved = self.sandbox.plain(&host.label, "");
+        self.retired
+            .push(std::mem::replace(&mut host.member, moved));
+    }
+
+    /// Starts a copy of a member's directory on a fourth host, while the original runs.
+    async fn start_clone(&mut self, at: usize) {
+        self.repair().await;
+        let label = format!("clone-{}", self.history.len());
+        let mut clone =
+            Host::new(&self.sandbox, self.hosts[at].name, &label, &self.ledger).unwrap();
+        self.hosts[at].kill().await;
+        let mut copy = Command::new("cp");
+        output(
+            copy.arg("-R")
+                .args([&self.hosts[at].directory, &clone.directory]),
+        )
+        .unwrap();
+        self.start(at).await;
+        self.check().await;
+
+        let list = self
+            .list()
+            .replace(&self.hosts[at].listing(), &clone.listing());
+        clone.start(&list).await;
+        assert!(
+            !clone.serves_unless_stopped().await,
+            "a copy serves next to the original"
+        );
+        self.repair().await;
+    }
+
+    /// Fills a disk, and asks its member for work that needs space. That work may fail.
+    async fn fill_disk(&mut self, at: usize) {
+        let free = *[0, 64 << 10, 1 << 20, 8 << 20]
+            .choose(&mut self.random)
+            .unwrap();
+        let restarts = self.random.random_bool(0.3);
+        self.note(&format!("    {free} bytes free, restart: {restarts}"));
+        self.hosts[at].disk.leave_free(free);
+        if restarts {
+            self.hosts[at].kill().await;
+            self.start(at).await;
+        }
+        let client = self.hosts[at].client();
+        let working = async {
+            if let Ok(written) = client.put("history/large", &"x".repeat(1 << 20)).await {
+                let _ = client.compact(written.revision).await;
+            }
+            let _ = client.back_up().await;
+            let _ = client.defragment().await;
+        };
+        // The member may have no majority.
+        let _ = tokio::time::timeout(Duration::from_secs(5), working).await;
+    }
+
+    async fn compact(&self, at: usize) {
+        let client = self.hosts[at].client();
+        until("a compaction", async || {
+            let revision = client.put("history/key", "").await.ok()?.revision;
+            client.compact(revision).await.ok()
+        })
+        .await;
+    }
+
+    async fn flood(&self, at: usize) {
+        let (client, value) = (self.hosts[at].client(), "x".repeat(1 << 20));
+        for _ in 0..4 {
+            for _ in 0..18 {
+                until("a large write", async || {
+                    client.put("history/large", &value).await.ok()
+                })
+                .await;
+            }
+            self.compact(at).await;
+        }
+    }
+
+    async fn back_up(&mut self, at: usize) {
+        let (writes, client) = (self.ledger.writes(), self.hosts[at].client());
+        // As in etcd, a backup has only what its member has applied.
+        until("a read", async || client.list("none", 0).await.ok()).await;
+        let file = format!("backup-{}", self.backups.len());
+        fs::write(self.sandbox.path(&file), client.back_up().await.unwrap()).unwrap();
+        self.sandbox.run(&format!("verify {file}")).unwrap();
+        self.backups.push((file, writes));
+    }
+
+    /// Stops and wipes all members, and restores one of the backups on these hosts.
+    async fn restore(&mut self, hosts: &[usize]) {
+        for host in &mut self.hosts {
+            host.disk.release();
+            host.wipe().await;
+        }
+        self.impaired = None;
+        let (file, writes) = self.backups.choose(&mut self.random).unwrap().clone();
+        self.note(&format!("    from {file}"));
+        // The keys keep their revisions, so later checks also cover a backup's old keys.
+        self.ledger.restore(writes);
+        for at in hosts {
+            let command = format!("restore {file} --data-dir {}", self.hosts[*at].data_dir());
+            self.sandbox.run(&command).unwrap();
+        }
+    }
+
+    async fn restore_on_one(&mut self, at: usize) {
+        self.restore(&[at]).await;
+        self.start(at).await;
+        self.hosts[at].check().await;
+        self.repair().await;
+    }
+
+    /// Follows etcd's procedure, which is wrong here, and then the advice of the refusals.
+    async fn restore_on_all(&mut self, first: usize) {
+        self.restore(&[0, 1, 2]).await;
+        let is_staggered = self.random.random_bool(0.5);
+        self.note(&format!("    one after another: {is_staggered}"));
+        for at in (0..3).map(|next| (first + next) % 3) {
+            self.start(at).await;
+            if is_staggered {
+                self.hosts[at].serves_unless_stopped().await;
+            }
+        }
+        for host in &mut self.hosts {
+            host.serves_unless_stopped().await;
+        }
+        self.kill_all().await;
+        self.ledger.assert_one_cluster();
+
+        let writable = self.ledger.first_writable();
+        let kept = self
+            .hosts
+            .iter()
+            .position(|host| Some(&host.label) == writable.as_ref());
+        let kept = kept.unwrap_or(first);
+        self.note(&format!("    keeping {}", self.hosts[kept].name));
+        for at in (0..3).filter(|at| *at != kept) {
+            self.hosts[at].wipe().await;
+        }
+        let _ = fs::remove_file(self.hosts[kept].directory.join("other-cluster.txt"));
+        self.start(kept).await;
+        self.hosts[kept].check().await;
+        self.repair().await;
+    }
+}
+
+impl Drop for Operator {
+    /// If the test has failed, prints the actions. The members then print their logs.
+    fn drop(&mut self) {
+        if std::thread::panicking() {
+            let previous = self.previous.as_ref();
+            let previous = previous.map(|path| format!("PREVIOUS_RELEASE={} ", path.display()));
+            eprintln!(
+                "--- actions\n{}\n--- to replay\n{}SEED={} cargo test -p {} --test operator",
+                self.history.join("\n"),
+                previous.unwrap_or_default(),
+                self.seed,
+                env!("CARGO_PKG_NAME")
+            );
+        }
+    }
+}
