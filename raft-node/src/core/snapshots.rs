@@ -105,7 +105,7 @@ pub(super) struct Retries {
     not_sent: u32,
     /// No snapshot is requested before this tick.
     not_before: u64,
-    /// The followers whose last transfer failed.
+    /// The followers whose last transfer of the current snapshot failed.
     failing: BTreeSet<NodeId>,
 }
 
@@ -297,6 +297,8 @@ impl<L: LogReader, W, R, O: Clone> Core<L, W, R, O> {
             // Another follower may still need the entries after the previous snapshot.
             let previous = requested.map(|it| it.after);
             let previous = previous.filter(|after| after + 1 >= self.view.log().start);
+            // Every follower gets another chance, or the log could outrun each new snapshot.
+            self.retries.failing.clear();
             self.requested = Some(Requested {
                 after: previous.unwrap_or_else(|| self.raft.status().applied),
                 written: None,
@@ -326,7 +328,6 @@ impl<L: LogReader, W, R, O: Clone> Core<L, W, R, O> {
             }
         }
         self.requested = None;
-        self.retries.failing.clear();
         self.release_snapshots(written);
     }
 

@@ -200,8 +200,8 @@ pub(super) async fn receive<N: SnapshotStore, S: AsyncRead + AsyncWrite>(
     let Some(info) = snapshot_in(message).and_then(referred) else {
         return Err(StreamError::Unexpected);
     };
-    let (length, needed) = (info.length, upkeep.space_to_install(info.length));
-    let error = match store(snapshots, info, needed, reader, writer).await {
+    let length = info.length;
+    let error = match store(snapshots, info, upkeep, reader, writer).await {
         Ok(()) => return Ok(Some(length)),
         Err(NotReceived::Connection(error)) => return Err(error),
         Err(NotReceived::Store(error)) => error,
@@ -217,19 +217,22 @@ pub(super) async fn receive<N: SnapshotStore, S: AsyncRead + AsyncWrite>(
     Ok(None)
 }
 
-/// Stores the pieces of a snapshot, provided that the store has `needed` bytes for it.
+/// Stores the pieces of a snapshot, provided that there is room to install it.
 async fn store<N: SnapshotStore, S: AsyncRead + AsyncWrite>(
     snapshots: &N,
     info: SnapshotInfo,
-    needed: u64,
+    upkeep: &Upkeep,
     reader: &mut FrameReader<ReadHalf<S>>,
     writer: &mut FrameWriter<WriteHalf<S>>,
 ) -> Result<(), NotReceived> {
     let length = info.length;
+    let (needed, place) = (upkeep.space_to_install(length), upkeep.place());
     let begin = move |store: &N| {
         let (received, at) = store.receive(&info)?;
         match store.available_space() {
-            Some(free) if free < needed.saturating_sub(at) => Err(no_room(needed, free + at)),
+            Some(free) if free < needed.saturating_sub(at) => {
+                Err(no_room(&place, needed, free.saturating_add(at)))
+            }
             _ => Ok((received, at)),
         }
     };
@@ -254,10 +257,10 @@ async fn store<N: SnapshotStore, S: AsyncRead + AsyncWrite>(
     with_store(snapshots, move |store| store.finish_received(received)).await
 }
 
-fn no_room(needed: u64, free: u64) -> StoreError {
+fn no_room(place: &str, needed: u64, free: u64) -> StoreError {
     let why = format!(
-        "No space left on device: installing the snapshot needs {} MiB in the node's directory, \
-         but {} MiB are free",
+        "No space left on device: installing the snapshot needs {} MiB in {place}, but {} MiB are \
+         free",
         needed.div_ceil(1 << 20),
         free >> 20
     );

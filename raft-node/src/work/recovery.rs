@@ -65,8 +65,9 @@ where
         // The saved state has replaced all snapshots.
         storing.remove_snapshots()?;
         snapshot = None;
-        storing.upkeep.own_files = directory.map(RealDirectory::existing);
     }
+    storing.upkeep.directory = directory.map(RealDirectory::existing);
+    storing.upkeep.keeps_state = keeps_state;
     storing.log_limit = LogLimit::usual(replica.applied().index);
     let start = Start {
         id: identity.node,

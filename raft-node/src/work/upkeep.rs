@@ -92,27 +92,40 @@ impl Failures {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Upkeep {
     pub(crate) failures: Failures,
-    /// The node's directory, if the state machine keeps its own state there.
-    pub(super) own_files: Option<RealDirectory>,
+    /// The node's directory, unless the node is simulated.
+    pub(super) directory: Option<RealDirectory>,
+    /// Whether the state machine keeps its own state in that directory.
+    pub(super) keeps_state: bool,
 }
 
 impl Upkeep {
+    /// The node's directory, for messages.
+    pub(crate) fn place(&self) -> String {
+        let path = self.directory.as_ref().map(|it| it.path().display());
+        path.map_or_else(|| "the node's directory".to_owned(), |it| it.to_string())
+    }
+
+    /// The directory for the reserve, if the node has one.
+    fn own_files(&self) -> Option<&RealDirectory> {
+        self.directory.as_ref().filter(|_| self.keeps_state)
+    }
+
     /// The free space that a node needs to receive a snapshot of `length` bytes and restore it.
     pub(crate) fn space_to_install(&self, length: u64) -> u64 {
         // A machine with files of its own writes the new state before it frees the old one, and a
         // B-tree may be half empty. Running out of space during that step would stop the node.
-        let copies = if self.own_files.is_some() { 3 } else { 1 };
+        let copies = if self.keeps_state { 3 } else { 1 };
         length.saturating_mul(copies)
     }
 
     /// Frees reserved disk space. Returns whether there was any.
     pub(crate) fn release_reserve(&self) -> bool {
-        self.own_files.as_ref().is_some_and(reserve::release)
+        self.own_files().is_some_and(reserve::release)
     }
 
     /// Creates the reserve if it is missing and there is room for it.
     pub(crate) fn refill_reserve(&self) {
-        if let Some(Err(error)) = self.own_files.as_ref().map(reserve::refill) {
+        if let Some(Err(error)) = self.own_files().map(reserve::refill) {
             let (what, error) = ("cannot reserve disk space", StoreError::new(error));
             self.failures.record(Chore::Reserve, what, &error);
         }
