@@ -106,8 +106,8 @@ pub(crate) fn verify<T: DeserializeOwned>(bytes: &[u8]) -> io::Result<()> {
 /// The size of a serialized value in bytes, or `usize::MAX` if it cannot be serialized.
 pub(crate) fn size<T: Serialize>(value: &T) -> usize {
     let mut counter = bincode::enc::write::SizeWriter::default();
-    let counted = bincode::serde::encode_into_writer(value, &mut counter, LARGE);
-    counted.map_or(usize::MAX, |()| counter.bytes_written)
+    let written = bincode::serde::encode_into_writer(value, &mut counter, LARGE);
+    written.map_or(usize::MAX, |()| counter.bytes_written)
 }
 
 /// Reads a value of any size. Leaves the bytes after it unread.

@@ -214,9 +214,9 @@ pub(super) fn apply<M, N>(
         }
     };
     let mut applied = Ok(());
-    let mut saves = Backoff::default();
+    let mut backoff = Backoff::default();
     while applied.is_ok()
-        && let Some(job) = next_job(jobs, saves.remaining())
+        && let Some(job) = next_job(jobs, backoff.remaining())
     {
         applied = shared.run(|applying| {
             let due = apply_one(applying, job, reports)?;
@@ -224,7 +224,7 @@ pub(super) fn apply<M, N>(
             for read in due {
                 read.end(Ok(applying.machine()));
             }
-            if let Some(index) = save_if_due(applying, &mut saves, upkeep)? {
+            if let Some(index) = save_if_due(applying, &mut backoff, upkeep)? {
                 let _ = reports.send(Done::Saved(index));
             }
             // Write one snapshot at a time, because each may be as large as the state.

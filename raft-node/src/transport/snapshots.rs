@@ -227,14 +227,16 @@ async fn store<N: SnapshotStore, S: AsyncRead + AsyncWrite>(
 ) -> Result<(), NotReceived> {
     let length = info.length;
     let (needed, place) = (upkeep.space_to_install(length), upkeep.place());
+    let check_room = move |store: &N, at: u64| match store.available_space() {
+        Some(free) if free < needed.saturating_sub(at) => {
+            Err(no_room(&place, needed, free.saturating_add(at)))
+        }
+        _ => Ok(()),
+    };
+    let check_again = check_room.clone();
     let begin = move |store: &N| {
         let (received, at) = store.receive(&info)?;
-        match store.available_space() {
-            Some(free) if free < needed.saturating_sub(at) => {
-                Err(no_room(&place, needed, free.saturating_add(at)))
-            }
-            _ => Ok((received, at)),
-        }
+        check_room(store, at).map(|()| (received, at))
     };
     let (mut received, mut at) = with_store(snapshots, begin).await?;
     writer.send(&Reply::Arrived(at)).await?;
@@ -254,7 +256,12 @@ async fn store<N: SnapshotStore, S: AsyncRead + AsyncWrite>(
         };
         received = with_store(snapshots, write).await?;
     }
-    with_store(snapshots, move |store| store.finish_received(received)).await
+    // The disk may have filled up during the transfer. This is the last chance to refuse.
+    let finish = move |store: &N| {
+        check_again(store, length)?;
+        store.finish_received(received)
+    };
+    with_store(snapshots, finish).await
 }
 
 fn no_room(place: &str, needed: u64, free: u64) -> StoreError {
