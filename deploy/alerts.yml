@@ -48,21 +48,75 @@ groups:
         annotations:
           summary: Requests to {{ $labels.instance }} take more than 500 ms. Read their traces.
 
+      # This counts all files: the store with its unused pages, and the log.
       - alert: RaftKvDataGrowing
         expr: >-
-          deriv(etcd_mvcc_db_total_size_in_use_in_bytes{job="raft-kv"}[2h]) * 86400
+          deriv(raft_kv_data_bytes{job="raft-kv"}[2h]) * 86400
           > raft_kv_disk_free_bytes{job="raft-kv"}
         for: 30m
         labels: { severity: warning }
         annotations:
           summary: The data will fill the disk of {{ $labels.instance }} within a day. Check compaction.
 
+      # This is the free space that the manual asks for.
+      - alert: RaftKvDiskTooSmall
+        expr: >-
+          raft_kv_disk_free_bytes{job="raft-kv"}
+          < etcd_mvcc_db_total_size_in_bytes{job="raft-kv"}
+          + 2 * etcd_mvcc_db_total_size_in_use_in_bytes{job="raft-kv"} + 256 * 2^20
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} may lack the space to receive a snapshot. Free or add space."
+
+      # Members begin to refuse writes at 96 MiB.
       - alert: RaftKvDiskAlmostFull
-        expr: raft_kv_disk_free_bytes{job="raft-kv"} < 2^30
+        expr: raft_kv_disk_free_bytes{job="raft-kv"} < 256 * 2^20
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: The disk of {{ $labels.instance }} has less than 1 GiB left. Free or add space.
+          summary: The disk of {{ $labels.instance }} has less than 256 MiB left. Free or add space.
+
+      # Without a quota, the metric and the ratio are negative.
+      - alert: RaftKvQuotaAlmostReached
+        expr: >-
+          etcd_mvcc_db_total_size_in_bytes{job="raft-kv"}
+          / etcd_server_quota_backend_bytes{job="raft-kv"} > 0.8
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: The store of {{ $labels.instance }} takes over 80% of its quota. Compact and defragment it.
+
+      - alert: RaftKvNoSpace
+        expr: max(etcd_debugging_server_alarms{job="raft-kv", alarm_type="NOSPACE"}) > 0
+        labels: { severity: critical }
+        annotations:
+          summary: The NOSPACE alarm is active, and the cluster refuses puts. Free space, and disarm it.
+
+      - alert: RaftKvCorrupt
+        expr: max by (instance) (etcd_debugging_server_alarms{job="raft-kv", alarm_type="CORRUPT"}) > 0
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} reports the CORRUPT alarm. Read its log."
+
+      - alert: RaftKvBackgroundWorkFailing
+        expr: increase(raft_kv_background_failures_total{job="raft-kv"}[10m]) > 2
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.work }} keeps failing on {{ $labels.instance }}. Read its log."
+
+      - alert: RaftKvBackupFailed
+        expr: increase(raft_kv_backup_failures_total{job="raft-kv"}[1h]) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: A backup from {{ $labels.instance }} has failed. Read its log, and take another.
+
+      - alert: RaftKvTooManyConnections
+        expr: increase(raft_kv_limit_reached_total{job="raft-kv", limit=~"connections|open_files"}[5m]) > 0
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} accepts no new connections. Find the client that leaks them."
 
       - alert: RaftKvCertificateExpiring
         expr: >-

@@ -192,6 +192,21 @@ rehearse_salvage() {
     check "the new cluster accepts writes" etcdctl put color yellow
 }
 
+rehearse_space() {
+    curl -fsS --cacert certs/client/ca.crt --cert certs/client/tls.crt --key certs/client/tls.key \
+        https://kv1:2379/v3/maintenance/alarm -o /dev/null \
+        --data '{"action": "ACTIVATE", "memberID": 1, "alarm": "NOSPACE"}'
+    check "the alarm stops puts" eventually not etcdctl put color yellow
+    follow "Disk space"
+    check "the cluster accepts puts again" eventually etcdctl put color yellow
+}
+
+rehearse_damage() {
+    follow "Damaged data"
+    check "the member has the data again" has_color kv1 yellow
+    check "all members are voters" eventually on_all_hosts is_voter
+}
+
 check_secrets() {
     etcdctl user add "root:$secret"
     etcdctl user grant-role root root
@@ -223,6 +238,8 @@ rehearse() {
     check_monitoring
     rehearse_restore
     rehearse_salvage
+    rehearse_space
+    rehearse_damage
     check_secrets
     check_coverage
 }

@@ -197,8 +197,7 @@ impl Maintenance for MaintenanceService {
         &self,
         request: Request<pb::HashKvRequest>,
     ) -> Result<Response<pb::HashKvResponse>, Status> {
-        let watchdog = self.member.watchdog();
-        let slot = watchdog.admit(&watchdog.scans, "hashes").await?;
+        let slot = watchdog::admit(&self.member.watchdog().scans, "hashes").await?;
         self.member.check_again()?;
         let view = self.view()?;
         let now = view.revision();
@@ -225,8 +224,7 @@ impl Maintenance for MaintenanceService {
         &self,
         _: Request<pb::SnapshotRequest>,
     ) -> Result<Response<Self::SnapshotStream>, Status> {
-        let watchdog = self.member.watchdog();
-        let slot = watchdog.admit(&watchdog.backups, "backups").await?;
+        let slot = watchdog::admit(&self.member.watchdog().backups, "backups").await?;
         let images = self.member.node().read(|state| {
             let revision = state.reader().view()?.revision();
             io::Result::Ok((state.image()?, state.image()?, revision))

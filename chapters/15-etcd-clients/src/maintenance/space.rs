@@ -156,9 +156,11 @@ pub(super) fn defragment(member: &Member, directory: &Path) -> io::Result<()> {
     result
 }
 
-/// Watches the space of a member until it stops.
-pub(super) async fn run(member: Weak<Shared>, directory: PathBuf) {
+/// Watches the space of a member until it stops. `first_version` is the cluster version with which
+/// it started: the last member to be upgraded sees the version rise before it has measured anything.
+pub(super) async fn run(member: Weak<Shared>, directory: PathBuf, first_version: u32) {
     let mut disk = Disk::default();
+    let mut first_version = Some(first_version);
     while let Some(member) = member.upgrade().map(Member::from) {
         let mut progress = member.reader().progress();
         let mut records = member.watch_records();
@@ -166,9 +168,12 @@ pub(super) async fn run(member: Weak<Shared>, directory: PathBuf) {
         if progress.has_changed().is_err() {
             return;
         }
-        if let Err(status) = check(&member, &directory, &mut disk).await {
+        let version = first_version.unwrap_or_else(|| member.cluster_version());
+        if let Err(status) = check(&member, &directory, &mut disk, version).await {
             tracing::debug!("cannot act on the free space: {}", status.message());
             sleep(IDLE).await;
+        } else {
+            first_version = None;
         }
         drop(member);
         sleep(BUSY).await;
@@ -180,7 +185,12 @@ pub(super) async fn run(member: Weak<Shared>, directory: PathBuf) {
     }
 }
 
-async fn check(member: &Member, directory: &Path, disk: &mut Disk) -> Result<(), Status> {
+async fn check(
+    member: &Member,
+    directory: &Path,
+    disk: &mut Disk,
+    version: u32,
+) -> Result<(), Status> {
     // Read the alarms first. If an operator frees space and disarms the alarm meanwhile, an
     // outdated measurement must not raise it again.
     let records = member.records();
@@ -190,7 +200,7 @@ async fn check(member: &Member, directory: &Path, disk: &mut Disk) -> Result<(),
     let usage = blocking(move || Usage::measure(&reader, &directory)).await?;
     let usage = usage.map_err(|error| Status::internal(error.to_string()))?;
 
-    check_default(member, usage.size).await?;
+    check_default(member, usage.size, version).await?;
     let exceeded = quota(member).filter(|quota| usage.size > *quota);
     let is_over = &member.watchdog().is_over_quota;
     if let Some(quota) = exceeded.filter(|_| !is_raised) {
@@ -251,9 +261,9 @@ async fn check(member: &Member, directory: &Path, disk: &mut Disk) -> Result<(),
     Ok(())
 }
 
-async fn check_default(member: &Member, size: u64) -> Result<(), Status> {
+async fn check_default(member: &Member, size: u64, version: u32) -> Result<(), Status> {
     let recorded = recorded_default(&member.records());
-    let Some(new) = new_default(recorded, size, member.cluster_version()) else {
+    let Some(new) = new_default(recorded, size, version) else {
         return Ok(());
     };
     let update = member.update(DEFAULT_QUOTA, |old| {
@@ -262,7 +272,7 @@ async fn check_default(member: &Member, size: u64) -> Result<(), Status> {
         Ok(is_higher.then(|| new.to_string().into()).or(old.cloned()))
     });
     update.await?;
-    if new > ETCD_QUOTA {
+    if new > ETCD_QUOTA && quota(member) == Some(new) {
         tracing::warn!(
             size,
             "the store is too large for the default quota of 2 GiB, so this cluster's default is \

@@ -2,19 +2,19 @@
 
 use std::fmt;
 use std::path::Path;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, watch};
-use tokio::time::{Instant, timeout};
+use tokio::time::timeout;
 use tonic::Status;
 
 use super::{Options, alarm, hashing, quarantine, space};
 use crate::member::Member;
 use crate::metrics::Page;
-use crate::problem;
 use crate::proto::etcdserverpb::AlarmType;
+use crate::{limit_log, problem};
 
 /// The maximum number of backups in progress. Each takes a thread.
 const BACKUPS: usize = 4;
@@ -24,9 +24,6 @@ pub(super) const SCANS: u32 = 2;
 
 /// How long a call waits for others of its kind before it is refused.
 const QUEUE_TIMEOUT: Duration = Duration::from_secs(10);
-
-/// The minimum interval between log messages about refused calls.
-const BETWEEN_WARNINGS: Duration = Duration::from_secs(10);
 
 /// Why a member does not serve clients. The text includes the remedy.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -45,8 +42,8 @@ impl fmt::Display for Fault {
         match self {
             Fault::Damaged(message) => write!(f, "this member's data is damaged: {message}"),
             Fault::Differs => f.write_str(
-                "this member's data differs from that of the majority. Stop the member, remove it \
-                 from the cluster, and let it join again with an empty data directory",
+                "this member's data differs from that of the majority. Stop the member, and start \
+                 it with an empty data directory",
             ),
             Fault::Disputed => f.write_str(
                 "the members' data differs, and no majority agrees on which is right. Start the \
@@ -71,8 +68,6 @@ pub struct Watchdog {
     pub(super) scans: Arc<Semaphore>,
     pub(super) failed_backups: AtomicU64,
     pub(super) hashes: AtomicU64,
-    refused: AtomicU64,
-    last_warning: Mutex<Option<Instant>>,
 }
 
 impl Default for Watchdog {
@@ -87,8 +82,6 @@ impl Default for Watchdog {
             scans: Arc::new(Semaphore::new(SCANS as usize)),
             failed_backups: AtomicU64::new(0),
             hashes: AtomicU64::new(0),
-            refused: AtomicU64::new(0),
-            last_warning: Mutex::new(None),
         }
     }
 }
@@ -116,29 +109,19 @@ impl Watchdog {
     pub(crate) fn is_over_quota(&self) -> bool {
         self.is_over_quota.load(Ordering::Relaxed)
     }
+}
 
-    /// Waits for one of `slots`. `kind` names the calls that share them, in the plural.
-    pub(super) async fn admit(
-        &self,
-        slots: &Arc<Semaphore>,
-        kind: &str,
-    ) -> Result<OwnedSemaphorePermit, Status> {
-        if let Ok(Ok(slot)) = timeout(QUEUE_TIMEOUT, Arc::clone(slots).acquire_owned()).await {
-            return Ok(slot);
-        }
-        self.refused.fetch_add(1, Ordering::Relaxed);
-        let mut last = self.last_warning();
-        if last.is_none_or(|last| last.elapsed() >= BETWEEN_WARNINGS) {
-            *last = Some(Instant::now());
-            tracing::warn!("refused a call: too many {kind} are in progress. Run fewer at a time");
-        }
-        Err(Status::resource_exhausted("etcdserver: too many requests"))
+/// Waits for one of `slots`. `kind` names the calls that share them, in the plural.
+pub(super) async fn admit(
+    slots: &Arc<Semaphore>,
+    kind: &'static str,
+) -> Result<OwnedSemaphorePermit, Status> {
+    if let Ok(Ok(slot)) = timeout(QUEUE_TIMEOUT, Arc::clone(slots).acquire_owned()).await {
+        return Ok(slot);
     }
-
-    fn last_warning(&self) -> MutexGuard<'_, Option<Instant>> {
-        let last = self.last_warning.lock();
-        last.unwrap_or_else(PoisonError::into_inner)
-    }
+    let message = format!("refused a call: too many {kind} are in progress. Run fewer at a time");
+    limit_log::reached(kind, message);
+    Err(Status::resource_exhausted("etcdserver: too many requests"))
 }
 
 /// Refuses a client's write if the member has a fault, or the `CORRUPT` alarm is active.
@@ -157,7 +140,12 @@ pub(crate) fn start(member: &Member, directory: &Path) {
         return;
     }
     quarantine::resume(member);
-    tokio::spawn(space::run(member.downgrade(), directory.to_owned()));
+    let version = member.cluster_version();
+    tokio::spawn(space::run(
+        member.downgrade(),
+        directory.to_owned(),
+        version,
+    ));
     tokio::spawn(hashing::run(member.downgrade()));
     tokio::spawn(quarantine::run(member.downgrade()));
 }
@@ -203,11 +191,6 @@ pub(crate) fn write_metrics(member: &Member, page: &mut Page) {
             "raft_kv_backup_failures_total",
             "The number of backups that met an error or a stalled client.",
             &watchdog.failed_backups,
-        ),
-        (
-            "raft_kv_maintenance_refusals_total",
-            "The number of backups and hashes refused because too many were in progress.",
-            &watchdog.refused,
         ),
     ] {
         page.single(name, "counter", help, count.load(Ordering::Relaxed));

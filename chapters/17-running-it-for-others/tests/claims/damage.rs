@@ -1,5 +1,7 @@
 //! Members whose data is damaged, or differs from that of the others.
 
+use std::fs;
+use std::io::{Seek, SeekFrom, Write};
 use std::path::Path;
 
 use ch14_key_value_store::{Store, api};
@@ -144,7 +146,7 @@ async fn a_member_that_differs_stops_serving_and_leading_while_the_majority_serv
     tamper(&sandbox.path("c.etcd"), change_a_value);
     c.spawn();
     until_refused(&c, "differs from that of the majority").await;
-    c.logged("join again with an empty data directory").await;
+    c.logged("start it with an empty data directory").await;
     assert_eq!(c.probe("/readyz").await.unwrap().0, 503);
     assert_eq!(alarms(&c).await, [AlarmType::Corrupt]);
     let put_on_c = KvClient::new(c.channel()).put(put("a", "b")).await;
@@ -243,4 +245,40 @@ async fn members_that_agree_compare_again_and_again_and_keep_serving() {
     })
     .await;
     assert!(members.iter().all(|it| !it.log().contains("CORRUPT")));
+}
+
+#[tokio::test]
+async fn a_flipped_bit_is_neither_served_nor_backed_up() {
+    let sandbox = Sandbox::new();
+    let [mut a, mut b, mut c] = cluster(&sandbox, "").await;
+    // A compaction moves the value out of the member's recent changes, which a start loads.
+    let (revision, physical) = (c.put("a", "b").await, true);
+    let compact = CompactionRequest { revision, physical };
+    KvClient::new(c.channel()).compact(compact).await.unwrap();
+    // Without the others, nothing reads the value into the cache after the restart.
+    for member in [&mut c, &mut b, &mut a] {
+        member.stop().await;
+    }
+    c.spawn();
+    until("a started member", async || {
+        c.metric("etcd_server_has_leader").await
+    })
+    .await;
+    let path = sandbox.path("c.etcd/store.redb");
+    let mut file = fs::File::options().write(true).open(&path).unwrap();
+    for at in digits(&fs::read(&path).unwrap()) {
+        file.seek(SeekFrom::Start(at as u64)).unwrap();
+        file.write_all(b"9").unwrap();
+    }
+    a.spawn();
+    b.start().await;
+    until("a", async || local_read(&a).await.ok()).await;
+
+    // Nobody reads the key. The comparison at the start finds the damage.
+    c.logged("damaged").await;
+    assert!(local_read(&c).await.is_err());
+    assert!(backup(&c).await.is_err());
+    assert!(!c.probe("/readyz").await.is_ok_and(|(code, _)| code == 200));
+    a.put("a", "b").await;
+    assert!(local_read(&b).await.unwrap().starts_with(RIGHT.as_bytes()));
 }
