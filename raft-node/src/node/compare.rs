@@ -5,6 +5,10 @@
 //! cluster is enough. A node compares before it starts, and whenever it is not connected to a
 //! majority of the listed nodes.
 //!
+//! A node that is alone may have no list. But if it has lost its directory, or was restored while its
+//! old cluster still runs, that cluster keeps trying to connect to it. The node then does not run
+//! either.
+//!
 //! A starting node answers probes before it sends its own. So of two nodes that start together, at
 //! least one sees the other. A running node ignores those that are still starting.
 
@@ -27,6 +31,13 @@ use crate::transport::{Local, Peer, Survey, Transport, probe, survey};
 /// stops before another cluster that starts later has a leader.
 const PAUSE_TICKS: u32 = 5;
 
+/// How long a node listens for a cluster that misses it, before it founds one by itself.
+const NEW_LISTENING: Duration = Duration::from_millis(300);
+
+/// How long a node listens if it was restored, or was refused before. Nodes of version 1 try to
+/// connect only once a second.
+const RESTORED_LISTENING: Duration = Duration::from_millis(1300);
+
 /// The file with the addresses of the running members of another cluster to which this node has
 /// given way. Without it, a node that is restarted automatically would start to serve as soon as
 /// those members were down for a moment.
@@ -38,9 +49,25 @@ pub(super) struct Comparison<T> {
     pub(super) local: Arc<Local>,
     pub(super) directory: PathBuf,
     pub(super) tick: Duration,
+    /// Whether the operator has chosen the node's port. A port that the system has chosen may have
+    /// belonged to any other node.
+    pub(super) has_fixed_address: bool,
 }
 
 impl<T: Transport> Comparison<T> {
+    /// Fails if a new node without a list must not found a cluster.
+    pub(super) async fn before_founding(&self) -> Result<(), StartError> {
+        let was_refused = self.wait_for_rivals(&[]).await;
+        self.listen(if was_refused {
+            RESTORED_LISTENING
+        } else {
+            NEW_LISTENING
+        })
+        .await?;
+        forget_rivals(&self.directory);
+        Ok(())
+    }
+
     /// Fails if a node with the stored addresses `contacts` must not start.
     pub(super) async fn before_start(
         &self,
@@ -53,9 +80,11 @@ impl<T: Transport> Comparison<T> {
         if let Some(earlier) = contacts.get(&self.local.id).filter(|_| has_run) {
             check_twin(&self.transport, &self.local, earlier).await?;
         }
-        let mut rivals = read_rivals(&self.directory);
-        rivals.retain(|address| listed.contains(address));
-        let is_minority = |found: &Survey| !rivals.is_empty() || 2 * contacts.len() <= found.size;
+        let was_refused = self.wait_for_rivals(listed).await;
+        if contacts.len() <= 1 && (was_refused || !has_run) {
+            self.listen(RESTORED_LISTENING).await?;
+        }
+        let is_minority = |found: &Survey| was_refused || 2 * contacts.len() <= found.size;
         let is_own = |peer: &&Peer| matches!(peer, Peer::Member { cluster, .. } if *cluster == self.local.cluster);
         // Do not wait for silent peers once they cannot change the outcome.
         let is_enough = |found: &Survey| {
@@ -63,15 +92,22 @@ impl<T: Transport> Comparison<T> {
                 && 2 * (1 + found.peers.values().filter(is_own).count()) > found.size
         };
         let hello = self.local.hello_to_probe();
-        let mut has_warned = false;
+        let found = survey(&self.transport, listed, &hello, is_enough).await;
+        self.judge(&found, is_minority(&found))?;
+        forget_rivals(&self.directory);
+        Ok(())
+    }
+
+    /// Waits until all nodes to which this one has given way answer. Returns whether there are any.
+    async fn wait_for_rivals(&self, listed: &[String]) -> bool {
+        let mut rivals = read_rivals(&self.directory);
+        rivals.retain(|address| listed.is_empty() || listed.contains(address));
+        let (hello, mut has_warned) = (self.local.hello_to_probe(), false);
         loop {
-            let found = survey(&self.transport, listed, &hello, is_enough).await;
-            self.judge(&found, is_minority(&found))?;
-            let is_silent =
-                |address: &&String| matches!(found.peers.get(*address), Some(Peer::Unknown(_)));
-            let Some(rival) = rivals.iter().find(is_silent) else {
-                forget_rivals(&self.directory);
-                return Ok(());
+            let found = survey(&self.transport, &rivals, &hello, |_| false).await;
+            let Some((rival, _)) = found.peers.iter().find(|(_, peer)| peer.member().is_none())
+            else {
+                return !rivals.is_empty();
             };
             if !std::mem::replace(&mut has_warned, true) {
                 tracing::warn!(
@@ -85,17 +121,50 @@ impl<T: Transport> Comparison<T> {
         }
     }
 
+    /// Listens for `time`, and fails if another cluster misses a member at this node's address.
+    async fn listen(&self, time: Duration) -> Result<(), StartError> {
+        if self.has_fixed_address {
+            sleep(time).await;
+        }
+        self.check_claims(&self.local.claims.take()).await
+    }
+
+    /// Fails if one of the nodes at `claims`, which have tried to reach a member at this node's
+    /// address, runs in another cluster.
+    async fn check_claims(&self, claims: &[String]) -> Result<(), StartError> {
+        if !self.has_fixed_address {
+            return Ok(());
+        }
+        let hello = self.local.hello_to_probe();
+        for (address, peer) in survey(&self.transport, claims, &hello, |_| false)
+            .await
+            .peers
+        {
+            if let Peer::Member { cluster, .. } = peer
+                && cluster != self.local.cluster
+            {
+                remember_rivals(&self.directory, &[&address]);
+                return Err(StartError(format!(
+                    "the node at {address} belongs to cluster {cluster:016x}, which expects a member \
+                     at this node's address, but {} does not hold that member. To return to that \
+                     cluster, start this node with an empty directory, and let it join. To run a \
+                     separate cluster, first remove the member from that one, or stop its nodes \
+                     and empty their directories",
+                    self.directory.display()
+                )));
+            }
+        }
+        Ok(())
+    }
+
     /// Stops the node once it must not run any more.
     pub(super) async fn keep_comparing(
         self,
         membership: Membership,
-        mut listed: watch::Receiver<Vec<String>>,
+        listed: watch::Receiver<Vec<String>>,
     ) {
         loop {
-            let addresses = listed.wait_for(|listed| !listed.is_empty()).await;
-            let Ok(addresses) = addresses.map(|addresses| addresses.clone()) else {
-                return;
-            };
+            let addresses = listed.borrow().clone();
             if let Err(StartError(why)) = self.compare(&membership, &addresses).await {
                 let _ = membership.control.send(Control::Fail(why)).await;
                 return;
@@ -105,9 +174,17 @@ impl<T: Transport> Comparison<T> {
     }
 
     async fn compare(&self, membership: &Membership, listed: &[String]) -> Result<(), StartError> {
+        let claims = self.local.claims.take();
+        let is_alone = {
+            let shared = membership.shared.borrow();
+            shared.leader == Some(self.local.id) && shared.members.len() == 1
+        };
+        if is_alone {
+            self.check_claims(&claims).await?;
+        }
         let own = &self.local.member;
         let others = listed.iter().filter(|address| **address != own.address);
-        if 2 * membership.reachable().await.len() > others.count() + 1 {
+        if listed.is_empty() || 2 * membership.reachable().await.len() > others.count() + 1 {
             return Ok(());
         }
         let hello = self.local.hello_to_probe();

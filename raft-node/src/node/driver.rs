@@ -274,7 +274,7 @@ where
                     address,
                     incarnation: 0,
                 };
-                if member.has_address() {
+                if member.has_address() && !self.shared.borrow().has_left(id) {
                     self.links.heard_of(id, member.address);
                 }
             }
@@ -284,8 +284,9 @@ where
                 // Ignore a node that uses a member's id but has a different incarnation.
                 let is_same_node =
                     known.is_none_or(|known| known.incarnation == member.incarnation);
+                let has_left = shared.has_left(id);
                 drop(shared);
-                if is_same_node {
+                if is_same_node && !has_left {
                     self.links.heard_from(id, member.address);
                 }
             }

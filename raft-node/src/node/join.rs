@@ -111,14 +111,21 @@ impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
             let asking = survey(&self.transport, &addresses, &hello, |_| false);
             let found = consent.review(asking).await?;
             let members = members_of_one_cluster(&found)?;
-            progress.has_seen_cluster |= !members.is_empty();
+            let is_member = |peer: &Peer| matches!(peer, Peer::Member { .. });
+            let has_cluster = found.peers.values().any(is_member);
+            if has_cluster
+                && !std::mem::replace(&mut progress.has_seen_cluster, true)
+                && members.is_empty()
+            {
+                tracing::info!("waiting for a member of the cluster to finish its start");
+            }
             for address in &members {
                 match self.join_through(address, consent, member).await? {
                     Ok(joined) => return Ok(joined),
                     Err(why) => progress.cannot_join(address, &why),
                 }
             }
-            if members.is_empty() {
+            if !has_cluster {
                 check_refusals(&found)?;
                 if !may_found || progress.has_seen_cluster {
                     report_waiting(&found, &mut progress);
@@ -259,22 +266,20 @@ impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
     }
 }
 
-/// Returns the addresses of the peers that belong to a cluster. Fails if running peers belong to
-/// different clusters. A peer that is still starting may yet refuse to run, so it counts only if no
-/// peer runs.
+/// Returns the addresses of the running members, and fails if they belong to different clusters. A
+/// member that is still starting does not count, because it may yet refuse to run.
 fn members_of_one_cluster(found: &Survey) -> Result<Vec<&str>, StartError> {
-    let (mut running, mut starting) = (Vec::new(), Vec::new());
-    for (address, peer) in &found.peers {
-        match peer {
-            Peer::Member {
-                is_starting: true, ..
-            } => starting.push(address.as_str()),
-            Peer::Member { cluster, .. } => running.push((address.as_str(), *cluster)),
-            _ => {}
-        }
-    }
+    let running = found.peers.iter().filter_map(|(address, peer)| match peer {
+        Peer::Member {
+            cluster,
+            is_starting: false,
+            ..
+        } => Some((address.as_str(), *cluster)),
+        _ => None,
+    });
+    let running: Vec<_> = running.collect();
     let Some(&(first, one)) = running.first() else {
-        return Ok(starting);
+        return Ok(Vec::new());
     };
     if let Some((second, other)) = running.iter().find(|(_, cluster)| *cluster != one) {
         return Err(StartError(format!(

@@ -67,6 +67,11 @@ pub(super) struct SharedState {
 }
 
 impl SharedState {
+    /// Whether node `id` is known to be no member any more.
+    pub(super) fn has_left(&self, id: NodeId) -> bool {
+        id <= self.highest_id && !self.members.contains_key(&id)
+    }
+
     /// The members other than `member` that have its address.
     fn at_address_of(&self, member: &Member) -> Vec<NodeId> {
         let is_other = |other: &Member| other.address == member.address && other != member;

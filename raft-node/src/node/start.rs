@@ -1,6 +1,5 @@
 //! Starts a node: it bootstraps a cluster, joins one, or resumes.
 
-use std::collections::BTreeMap;
 use std::collections::hash_map::RandomState;
 use std::convert::Infallible;
 use std::fmt;
@@ -8,7 +7,7 @@ use std::hash::{BuildHasher, Hasher};
 use std::sync::Arc;
 use std::time::Duration;
 
-use raft_kernel::{Error as EngineError, NodeId};
+use raft_kernel::Error as EngineError;
 use tokio::sync::{mpsc, watch};
 use tokio::task::{JoinSet, spawn_blocking};
 use tokio::time::sleep;
@@ -23,7 +22,7 @@ use crate::disk::{Lock, RealDirectory};
 use crate::machine::Machine;
 use crate::replica::Member;
 use crate::store::{PeerStore, Stable, StableStore};
-use crate::transport::{Local, LocalVersions, NO_ADDRESS, Phase, Starting, Transport};
+use crate::transport::{Claims, Local, LocalVersions, NO_ADDRESS, Phase, Starting, Transport};
 use crate::work::{Applying, Recovered, recover};
 
 /// The maximum number of incoming connections that a starting node handles at once.
@@ -78,7 +77,18 @@ impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
         let resumed = known.filter(|known| known.identity.cluster != 0);
         let phase = watch::Sender::new(resumed.as_ref().map_or(Phase::New, phase_of));
         let (requests, asked) = mpsc::channel(ANSWERING);
+        let claims = Claims::default();
+        let local = |cluster, id| {
+            Arc::new(Local {
+                cluster,
+                id,
+                member: member.clone(),
+                versions: LocalVersions::new(self.versions),
+                claims: claims.clone(),
+            })
+        };
         let starting = Starting {
+            claims: claims.clone(),
             member: member.clone(),
             versions: self.versions,
             phase: phase.subscribe(),
@@ -88,6 +98,9 @@ impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
             let saved = if let Some(saved) = resumed {
                 saved
             } else {
+                if self.join.is_empty() && self.bootstrap_with.is_empty() {
+                    self.comparison(&local(0, 0)).before_founding().await?;
+                }
                 let begun = self.begin((&mut stores.stable, known), &member, (&phase, asked));
                 let (saved, members) = begun.await?;
                 phase.send_replace(phase_of(&saved));
@@ -99,15 +112,11 @@ impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
             if resumed.is_none() || contacts.is_empty() {
                 stores.peers.save(&contacts).map_err(failed)?;
             }
-            let local = Arc::new(Local {
-                cluster: saved.identity.cluster,
-                id: saved.identity.node,
-                member: member.clone(),
-                versions: LocalVersions::new(self.versions),
-            });
+            let local = local(saved.identity.cluster, saved.identity.node);
             let opened = self.open_core((stores, lock), saved, &local).await?;
             if resumed.is_some() {
-                self.compare(&local, &contacts, &saved).await?;
+                let (comparison, listed) = (self.comparison(&local), self.listed());
+                comparison.before_start(&listed, &contacts, &saved).await?;
             }
             Ok((opened, local))
         };
@@ -130,22 +139,13 @@ impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
         }
     }
 
-    async fn compare(
-        &self,
-        local: &Arc<Local>,
-        contacts: &BTreeMap<NodeId, String>,
-        saved: &Stable,
-    ) -> Result<(), StartError> {
-        let (comparison, listed) = (self.comparison(local), self.listed());
-        comparison.before_start(&listed, contacts, saved).await
-    }
-
     pub(super) fn comparison(&self, local: &Arc<Local>) -> Comparison<T> {
         Comparison {
             transport: self.transport.clone(),
             local: Arc::clone(local),
             directory: self.directory.clone(),
             tick: self.tick,
+            has_fixed_address: self.advertise.is_some() || !self.listen.ends_with(":0"),
         }
     }
 

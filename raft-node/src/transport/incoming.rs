@@ -232,6 +232,7 @@ impl<H: Host, N: SnapshotStore> Accepting<H, N> {
         let own = self.local.id;
         let refused = match (hello.cluster, hello.to) {
             (Some(theirs), _) if theirs != self.local.cluster => {
+                self.local.claims.record(hello);
                 other_cluster(own, self.local.cluster, theirs)
             }
             (_, Some(to)) if to != own => format!("this is node {own}, not node {to}"),

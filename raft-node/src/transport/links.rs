@@ -17,6 +17,7 @@ use tokio::time::{Instant, MissedTickBehavior, interval, sleep, timeout};
 
 use super::frame::{Hello, HelloAnswer, Question, Reply};
 use super::incoming::{Arrival, Inbox};
+use super::probe::Claims;
 use super::stream::{FrameReader, FrameWriter, StreamError};
 use super::{LocalVersions, Transport, Versions};
 use crate::replica::Member;
@@ -41,8 +42,13 @@ const PING_EVERY: Duration = Duration::from_secs(1);
 const SILENCE: Duration = Duration::from_secs(4);
 
 /// The initial and maximum delay between connection attempts. The delay doubles after each attempt.
+/// A node that has lost its directory listens for these attempts before it founds a cluster, so the
+/// maximum is short.
 const FIRST_PAUSE: Duration = Duration::from_millis(50);
-const LONGEST_PAUSE: Duration = Duration::from_secs(1);
+const LONGEST_PAUSE: Duration = Duration::from_millis(200);
+
+/// The delay after a refusal, which rarely ends soon.
+const REFUSED_PAUSE: Duration = Duration::from_secs(1);
 
 /// The identity that this node announces to its peers.
 #[derive(Debug)]
@@ -51,6 +57,7 @@ pub(crate) struct Local {
     pub(crate) id: NodeId,
     pub(crate) member: Member,
     pub(crate) versions: LocalVersions,
+    pub(crate) claims: Claims,
 }
 
 impl Local {
@@ -118,6 +125,10 @@ impl<T: Transport> Links<T> {
 
     /// Sets the members and their addresses, as of the last applied entry.
     pub(crate) fn set_members(&mut self, members: BTreeMap<NodeId, String>) {
+        // Stop calling members that have left. Their addresses may be used by other clusters next.
+        let has_left = |id: &NodeId| self.members.contains_key(id) && !members.contains_key(id);
+        self.heard.retain(|id, _| !has_left(id));
+        self.announced.retain(|id| !has_left(id));
         self.members = members;
         self.connect();
     }
@@ -329,7 +340,7 @@ impl<T: Transport> Task<T> {
             {
                 return;
             }
-            sleep(pause).await;
+            sleep(if is_refused { REFUSED_PAUSE } else { pause }).await;
             pause = (pause * 2).min(LONGEST_PAUSE);
         }
     }

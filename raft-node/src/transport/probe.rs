@@ -6,7 +6,8 @@
 //! names the cluster 0, so every member refuses it and names its own cluster in the reason. The
 //! wording of the refusals in this file is therefore part of the protocol.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use raft_kernel::NodeId;
@@ -195,6 +196,30 @@ pub(crate) async fn ask_for_consent<T: Transport>(
     agrees.then_some(opened.member.incarnation)
 }
 
+/// The addresses of nodes in other clusters that expect one of their members at this node's address.
+/// Clones share the same set.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Claims(Arc<Mutex<BTreeSet<String>>>);
+
+impl Claims {
+    /// The maximum number of addresses to remember.
+    const MAX: usize = 16;
+
+    /// Takes note of a hello from another cluster, if it is meant for a particular member.
+    pub(super) fn record(&self, hello: &Hello) {
+        let mut claims = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        if hello.to.is_some() && hello.member.has_address() && claims.len() < Self::MAX {
+            claims.insert(hello.member.address.clone());
+        }
+    }
+
+    /// Returns the addresses that were recorded since the last call.
+    pub(crate) fn take(&self) -> Vec<String> {
+        let mut claims = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        std::mem::take(&mut *claims).into_iter().collect()
+    }
+}
+
 /// How far a node has got with its start.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Phase {
@@ -214,6 +239,7 @@ pub(crate) type ConsentRequest = (Member, oneshot::Sender<bool>);
 pub(crate) struct Starting {
     pub(crate) member: Member,
     pub(crate) versions: Versions,
+    pub(crate) claims: Claims,
     pub(crate) phase: watch::Receiver<Phase>,
     pub(crate) requests: mpsc::Sender<ConsentRequest>,
 }
@@ -244,7 +270,11 @@ impl Starting {
                 let why = other_cluster(id, cluster, 0) + STARTING;
                 writer.send(&HelloAnswer::Refused(why)).await
             }
-            (Some(_), _) => Ok(()),
+            (Some(theirs), Phase::Member { cluster, .. }) if theirs == cluster => Ok(()),
+            (Some(_), _) => {
+                self.claims.record(&hello);
+                Ok(())
+            }
             (None, Phase::New | Phase::Founding) => {
                 // Send both frames in one write: a welcome alone identifies a node of version 1.
                 let added = writer.add(&HelloAnswer::Welcome { id: 0, member });

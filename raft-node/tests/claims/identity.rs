@@ -87,6 +87,34 @@ async fn a_node_that_runs_alone_stops_when_a_peer_appears_in_another_cluster() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_node_without_a_list_stops_when_its_old_cluster_returns() {
+    let site = Site::new();
+    let a = start(site.at("a")).await;
+    let b = start(site.at("b").join("a:1")).await;
+    b.joined().await.expect("the node runs");
+    b.stop().await;
+    a.stop().await;
+    fs::remove_dir_all(site.directory("a")).expect("the directory is not in use");
+    let a = start(site.at("a")).await;
+    let _b = start(site.at("b")).await;
+    assert!(stopped(&a).await.contains("which expects a member"));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_address_of_a_removed_member_is_free_for_another_cluster() {
+    let site = Site::new();
+    let a = start(site.at("a")).await;
+    let b = start(site.at("b").join("a:1").stay_learner()).await;
+    b.stop().await;
+    a.remove(b.id()).await.expect("the only voter runs");
+    let returned = start(site.at("b")).await;
+    assert!(stopped(&returned).await.contains("removed"));
+    returned.stop().await;
+    let other = start(site.node("other").listen("b:1")).await;
+    assert_eq!(other.propose(1).await, Ok(1));
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_member_gives_way_to_a_majority_of_its_list_but_not_to_one_stray_node() {
     let site = Site::new();
     let [one, two, three] = site.three().await;

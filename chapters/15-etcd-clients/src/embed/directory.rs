@@ -72,8 +72,10 @@ pub(super) fn check(directory: &Path) -> Result<(), String> {
 /// Whether a file can exist before the identity does. The node checks that the log is empty.
 fn precedes_identity(name: &str) -> bool {
     let is_number = |text: &str| text.len() == 12 && text.bytes().all(|byte| byte.is_ascii_digit());
-    matches!(name, "lost+found" | "lock" | "segment.tmp" | "vote.tmp")
-        || name.strip_suffix(".log").is_some_and(is_number)
+    matches!(
+        name,
+        "lost+found" | "lock" | "segment.tmp" | "vote.tmp" | "other-cluster.txt"
+    ) || name.strip_suffix(".log").is_some_and(is_number)
 }
 
 /// Whether only a member, or a restore, writes a file with this name.

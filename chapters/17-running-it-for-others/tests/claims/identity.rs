@@ -155,6 +155,26 @@ async fn a_restored_member_does_not_serve_next_to_the_old_cluster() {
 }
 
 #[tokio::test]
+async fn the_member_that_the_others_joined_starts_no_second_cluster() {
+    let sandbox = Sandbox::new();
+    take_backup(&sandbox).await;
+    let mut members = three(&sandbox, "--join");
+    start_all(&mut members).await;
+    // The options of this member name no other member.
+    let [first, second, _] = &mut members;
+    first.kill();
+    for prepare in [restore, wipe] {
+        prepare(&sandbox, "a");
+        first.spawn();
+        assert!(!first.exited().await.success());
+    }
+    assert_eq!(first.log().matches("which expects a member").count(), 2);
+    first.options += &format!(" --join {}", second.client);
+    first.start().await;
+    assert_one_cluster(&members, 0).await;
+}
+
+#[tokio::test]
 async fn a_majority_without_the_first_member_creates_the_cluster() {
     let sandbox = Sandbox::new();
     let mut members = sandbox.listed("");
