@@ -23,7 +23,7 @@ pub(crate) use incoming::{Accepting, Arrival, Delivery, Host, Inbox, NO_ADDRESS,
 pub(crate) use links::{Links, Local, NoConnection, open};
 pub use memory::MemoryTransport;
 pub(crate) use probe::{
-    ConsentRequest, Peer, Phase, Starting, Survey, ask_for_consent, probe, survey,
+    Claims, ConsentRequest, Peer, Phase, Starting, Survey, ask_for_consent, probe, survey,
 };
 pub(crate) use snapshots::SendingSnapshots;
 pub(crate) use versions::{LocalVersions, Versions};
