@@ -1,6 +1,6 @@
 //! A member of the cluster, as the services see it.
 
-use std::sync::atomic::{AtomicU32, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 use std::sync::{Arc, MutexGuard, OnceLock, Weak};
 use std::time::Duration;
 
@@ -11,12 +11,13 @@ use tokio::sync::mpsc::Sender;
 use tokio::sync::watch;
 use tonic::Status;
 
-use crate::auth::is_unchecked;
+use crate::auth::{self, Access, Origin, SharedAccess, is_unchecked};
 use crate::lease::{self, Clocks, LeaseCommand, LeaseOutput, Renewal, SharedClocks};
 use crate::maintenance::{self, Watchdog};
 use crate::problem;
 use crate::proto::etcdserverpb::ResponseHeader;
-use crate::state::{Changed, Command, Extra, NeedsToken, Output, Records, State};
+use crate::state::checked::{self, Checked};
+use crate::state::{Changed, Command, Extra, MAX_LEASES, Output, Records, State, limits};
 
 /// How long requests wait for a quorum. Pass it to `raft_node::Builder::patience`.
 pub const PATIENCE: Duration = Duration::from_secs(7);
@@ -32,7 +33,8 @@ pub(crate) struct Shared {
     leadership: watch::Receiver<Leadership>,
     leader: watch::Receiver<Option<u64>>,
     clocks: SharedClocks,
-    needs_token: NeedsToken,
+    access: SharedAccess,
+    has_caught_up: AtomicBool,
     version: Arc<AtomicU32>,
     renewals: Sender<Renewal>,
     peer_scheme: OnceLock<&'static str>,
@@ -46,17 +48,19 @@ impl From<Arc<Shared>> for Member {
 }
 
 impl Member {
-    /// Wraps a running node. The node should have been built with [`PATIENCE`].
+    /// Wraps a running node. The node should have been built with [`PATIENCE`]. Waits until
+    /// the node has applied the entries that it knows to be committed, which needs no quorum.
     ///
     /// # Errors
     /// Fails if the node has stopped.
     pub async fn new(node: Node<State>) -> Result<Self, Status> {
+        replayed(&node).await?;
         let handles = node.read_stale(|state| {
-            let shared = (state.clocks(), state.needs_token(), state.version());
+            let shared = (state.clocks(), state.access(), state.version());
             (state.reader(), state.records(), shared)
         });
         let (reader, records, shared) = handles.await.map_err(problem::failed)?;
-        let (clocks, needs_token, version) = shared;
+        let (clocks, access, version) = shared;
         let leadership = node.leadership();
         let (leads, leader) = watch::channel(leadership.borrow().leader);
         let (renewals, to_renew) = lease::renewals();
@@ -67,7 +71,8 @@ impl Member {
             leadership: leadership.clone(),
             leader,
             clocks,
-            needs_token,
+            access,
+            has_caught_up: AtomicBool::new(false),
             version,
             renewals,
             peer_scheme: OnceLock::new(),
@@ -85,10 +90,15 @@ impl Member {
     /// Returns the status to send to the client. After `UNAVAILABLE`, the command may still take
     /// effect.
     pub async fn propose(&self, command: Command) -> Result<Output, Status> {
-        let command = if is_unchecked() {
-            command.unauthenticated()
-        } else {
-            command
+        let command = match (auth::origin(), command) {
+            (Origin::Unchecked, command) => command.unauthenticated(),
+            (Origin::User(user), Command::Store(command))
+                if self.cluster_version() >= checked::SINCE_VERSION =>
+            {
+                let checked = Checked { user, command }.encode();
+                checked.ok_or_else(problem::too_large)?
+            }
+            (_, command) => command,
         };
         let output = self.0.node.propose(command).await;
         match output.map_err(problem::failed)? {
@@ -102,8 +112,15 @@ impl Member {
     pub async fn write(&self, command: api::Command) -> Result<(i64, api::Answer), Status> {
         command.check().map_err(problem::refused)?;
         maintenance::check_integrity(self)?;
-        let Output::Store(outcome) = self.propose(Command::Store(command)).await? else {
-            return Err(problem::unexpected_output());
+        // Cluster version 1 has only this check. Later versions repeat it when applying the grant.
+        if matches!(command, api::Command::Grant(..)) && self.clocks().count() >= MAX_LEASES {
+            return Err(limits::leases());
+        }
+        let outcome = match self.propose(Command::Store(command)).await? {
+            Output::Store(outcome) => outcome,
+            Output::Extra(Changed::Unexpected) => return Err(auth::denied()),
+            Output::Extra(Changed::TooLarge) => return Err(limits::leases()),
+            _ => return Err(problem::unexpected_output()),
         };
         let answer = outcome.result.map_err(problem::refused)?;
         Ok((outcome.revision, answer))
@@ -154,7 +171,7 @@ impl Member {
             match changed {
                 Changed::Yes => return Ok(()),
                 Changed::Unexpected => {}
-                Changed::TooLarge => return Err(problem::too_large()),
+                Changed::TooLarge => return Err(limits::record(name)),
             }
         }
     }
@@ -163,7 +180,13 @@ impl Member {
     /// call.
     pub async fn catch_up(&self) -> Result<(), Status> {
         self.0.node.catch_up().await.map_err(problem::failed)?;
+        self.0.has_caught_up.store(true, Ordering::Release);
         self.check_again()
+    }
+
+    /// Whether [`catch_up`](Member::catch_up) has succeeded since this member started.
+    pub(crate) fn has_caught_up(&self) -> bool {
+        self.0.has_caught_up.load(Ordering::Acquire)
     }
 
     /// Refuses the current request if it was accepted without a token and this member has since
@@ -177,7 +200,13 @@ impl Member {
 
     /// Whether authentication is enabled, as far as this member knows.
     pub(crate) fn needs_token(&self) -> bool {
-        self.0.needs_token.get()
+        self.access().enabled
+    }
+
+    /// The users and roles, as far as this member knows. They are never older than the keys of a
+    /// view that was taken before this call.
+    pub(crate) fn access(&self) -> Arc<Access> {
+        self.0.access.get()
     }
 
     // ANCHOR: view
@@ -279,6 +308,17 @@ impl Member {
     pub fn node(&self) -> &Node<State> {
         &self.0.node
     }
+}
+
+/// Waits until a node has applied the entries that it knows to be committed. Before that, its state
+/// may have permissions that were revoked long ago.
+async fn replayed(node: &Node<State>) -> Result<(), Status> {
+    let status = async || node.status().await.ok_or_else(problem::stopped);
+    let commit = status().await?.commit;
+    while status().await?.applied < commit {
+        tokio::time::sleep(Duration::from_millis(5)).await;
+    }
+    Ok(())
 }
 
 /// Publishes changes of the leader until the node stops.

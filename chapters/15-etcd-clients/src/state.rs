@@ -3,13 +3,27 @@
 //! The additional data is a small set of named *records*: users and roles, alarms, and the members'
 //! names and addresses. The records are saved together with the keys and included in snapshots, but
 //! have no revisions.
+//!
+//! # Stored formats
+//!
+//! The log stores [`Command`]s. Saved states and snapshots store [`Output`]s, as the answers that a
+//! client may ask for again. So these types are stored formats, and so is everything in them,
+//! including [`api::Command`], [`api::Answer`] and [`api::Error`]. The encoding is positional:
+//! adding, removing or reordering a field or a variant makes existing data unreadable. A new kind
+//! of command needs a new cluster version, and an encoding within the existing types.
+//!
+//! Cluster version 2 adds commands that carry their user, and the limits [`MAX_RECORDS_SIZE`] and
+//! [`MAX_LEASES`].
+
+pub(crate) mod checked;
+pub(crate) mod limits;
 
 use std::collections::BTreeMap;
 use std::io::{self, Read};
 use std::ops::RangeInclusive;
 use std::path::Path;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
+use std::sync::atomic::{AtomicU32, Ordering};
 
 use bytes::Bytes;
 use ch14_key_value_store::{CLUSTER_VERSION, Reader, Store, api};
@@ -17,7 +31,8 @@ use raft_node::{Image, Machine};
 use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
 
-use crate::auth;
+use self::checked::Checked;
+use crate::auth::{self, Caller, SharedAccess};
 use crate::lease::{self, LeaseCommand, LeaseOutput, Leases, SharedClocks};
 use crate::maintenance::Checkpoint;
 
@@ -26,6 +41,17 @@ pub const MAX_RECORD: usize = 1 << 20;
 
 /// The maximum number of records.
 pub const MAX_RECORDS: usize = 4096;
+
+/// The maximum size of all records together, including their names, in bytes. Each save writes them
+/// all.
+pub const MAX_RECORDS_SIZE: usize = 16 << 20;
+
+/// The maximum number of leases. Every member keeps them in memory. Unit tests use a smaller
+/// number, so that they can reach it quickly.
+pub const MAX_LEASES: usize = if cfg!(test) { 20_000 } else { 1_000_000 };
+
+/// The first cluster version that applies [`MAX_RECORDS_SIZE`] and [`MAX_LEASES`].
+const LIMITS_SINCE_VERSION: u32 = 2;
 
 /// The name of a special record in the store, which lists the names of all [`Records`].
 const NAMES: &str = "records";
@@ -37,8 +63,7 @@ const RESERVED: [&str; 2] = [NAMES, lease::RECORD];
 /// All records by name. They are small, and every request may need them, so they are in memory.
 pub type Records = BTreeMap<String, Bytes>;
 
-/// A change of the replicated state, as the log stores it. New versions may add variants at the
-/// end, but must not change or reorder the existing ones.
+/// A change of the replicated state, as the log stores it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Command {
     /// Changes keys or leases.
@@ -97,11 +122,13 @@ pub struct Extra {
 pub enum Output {
     /// The result of [`Command::Store`].
     Store(api::Outcome),
-    /// The result of [`Command::Extra`].
+    /// The result of [`Command::Extra`]. A grant that would exceed [`MAX_LEASES`] also has this
+    /// result, with [`Changed::TooLarge`].
     Extra(Changed),
     /// The result of [`Command::Lease`].
     Lease(LeaseOutput),
-    /// The command had no effect, because authentication is enabled.
+    /// The command had no effect, because authentication is enabled and the sender has no valid
+    /// token.
     NotAuthenticated,
 }
 
@@ -110,10 +137,10 @@ pub enum Output {
 pub enum Changed {
     /// The records have their new values.
     Yes,
-    /// An expected value differed.
+    /// An expected value differed, or the command's user lacks a permission.
     Unexpected,
-    /// The change would exceed [`MAX_RECORD`] or [`MAX_RECORDS`], or the name of a record is not
-    /// allowed.
+    /// The change would exceed [`MAX_RECORD`], [`MAX_RECORDS`] or [`MAX_RECORDS_SIZE`], or the name
+    /// of a record is not allowed.
     TooLarge,
 }
 
@@ -122,24 +149,10 @@ pub struct State {
     store: Store,
     records: watch::Sender<Arc<Records>>,
     leases: Leases,
-    needs_token: NeedsToken,
+    access: SharedAccess,
     /// The cluster's version, as of the last applied entry.
     version: Arc<AtomicU32>,
     checkpoint: Checkpoint,
-}
-
-/// Whether authentication is enabled, as of the last command that a member has applied.
-#[derive(Clone, Debug, Default)]
-pub(crate) struct NeedsToken(Arc<AtomicBool>);
-
-impl NeedsToken {
-    pub(crate) fn get(&self) -> bool {
-        self.0.load(Ordering::Relaxed)
-    }
-
-    fn update(&self, records: &Records) {
-        self.0.store(auth::is_enabled(records), Ordering::Relaxed);
-    }
 }
 
 impl State {
@@ -149,7 +162,7 @@ impl State {
         store: Store,
         records: watch::Sender<Arc<Records>>,
         clocks: SharedClocks,
-        needs_token: NeedsToken,
+        access: SharedAccess,
         version: Arc<AtomicU32>,
     ) -> io::Result<Self> {
         let mut loaded = Records::new();
@@ -166,13 +179,13 @@ impl State {
             })?;
             loaded.insert(name.to_owned(), record);
         }
-        needs_token.update(&loaded);
+        access.set(loaded.get(auth::RECORD));
         records.send_replace(Arc::new(loaded));
         Ok(State {
             leases: Leases::load(&store, clocks)?,
             store,
             records,
-            needs_token,
+            access,
             version,
             checkpoint: Checkpoint::default(),
         })
@@ -193,9 +206,9 @@ impl State {
         self.leases.clocks()
     }
 
-    /// Whether authentication is enabled.
-    pub(crate) fn needs_token(&self) -> NeedsToken {
-        self.needs_token.clone()
+    /// A handle that tracks the users and roles.
+    pub(crate) fn access(&self) -> SharedAccess {
+        self.access.clone()
     }
 
     /// The state as of the last comparison of hashes.
@@ -208,7 +221,39 @@ impl State {
         Arc::clone(&self.version)
     }
 
-    fn apply_to_store(&mut self, command: api::Command) -> api::Outcome {
+    fn has_version(&self, version: u32) -> bool {
+        self.version.load(Ordering::Relaxed) >= version
+    }
+
+    fn apply_extra(&mut self, change: &Extra) -> Output {
+        match Checked::decode(change) {
+            Some(checked) if self.has_version(checked::SINCE_VERSION) => {
+                self.apply_checked(checked)
+            }
+            _ => Output::Extra(self.change(change)),
+        }
+    }
+
+    fn apply_checked(&mut self, Checked { user, command }: Checked) -> Output {
+        let Ok(caller) = Caller::with(self.access.get(), Some(user)) else {
+            return Output::NotAuthenticated;
+        };
+        // Unlike its keys, a view's leases include the earlier commands of this batch.
+        let view = self.store.reader().view();
+        if view.is_ok_and(|view| caller.may_apply(&command, &view).is_ok()) {
+            self.apply_to_store(command)
+        } else {
+            Output::Extra(Changed::Unexpected)
+        }
+    }
+
+    fn apply_to_store(&mut self, command: api::Command) -> Output {
+        if matches!(command, api::Command::Grant(..))
+            && self.has_version(LIMITS_SINCE_VERSION)
+            && self.leases.count() >= MAX_LEASES
+        {
+            return Output::Extra(Changed::TooLarge);
+        }
         let lease = match &command {
             api::Command::Grant(id, ttl) => Some((*id, Some(*ttl))),
             api::Command::Revoke(id) => Some((*id, None)),
@@ -220,7 +265,7 @@ impl State {
         {
             self.leases.changed(&mut self.store, id, ttl);
         }
-        outcome
+        Output::Store(outcome)
     }
 
     fn change(&mut self, change: &Extra) -> Changed {
@@ -241,14 +286,17 @@ impl State {
         if !change.changes.iter().all(is_allowed) {
             return Changed::TooLarge;
         }
-        let had = records.len();
+        let (had, had_bytes) = (records.len(), size(&records));
         for (name, value) in &change.changes {
             match value {
                 Some(value) => records.insert(name.clone(), value.clone()),
                 None => records.remove(name),
             };
         }
-        if records.len() > MAX_RECORDS.max(had) {
+        // A state that is beyond a limit can still be changed, but cannot grow.
+        let is_too_large = self.has_version(LIMITS_SINCE_VERSION)
+            && size(&records) > MAX_RECORDS_SIZE.max(had_bytes);
+        if is_too_large || records.len() > MAX_RECORDS.max(had) {
             return Changed::TooLarge;
         }
         for (name, value) in &change.changes {
@@ -257,11 +305,19 @@ impl State {
         let names: Vec<&str> = records.keys().map(String::as_str).collect();
         self.store
             .set_extra(NAMES, Some(names.join("\0").as_bytes()));
-        self.needs_token.update(&records);
         self.checkpoint.capture(change, &self.store, &records);
+        if change.changes.iter().any(|(name, _)| name == auth::RECORD) {
+            self.access.set(records.get(auth::RECORD));
+        }
         self.records.send_replace(Arc::new(records));
         Changed::Yes
     }
+}
+
+/// The size of the records, including their names, in bytes.
+fn size(records: &Records) -> usize {
+    let sizes = records.iter().map(|(name, value)| name.len() + value.len());
+    sizes.sum()
 }
 
 impl Machine for State {
@@ -275,7 +331,7 @@ impl Machine for State {
             store: Store::in_memory(),
             records: watch::Sender::default(),
             leases: Leases::default(),
-            needs_token: NeedsToken::default(),
+            access: SharedAccess::default(),
             version: Arc::new(AtomicU32::new(1)),
             checkpoint: Checkpoint::default(),
         }
@@ -283,12 +339,12 @@ impl Machine for State {
 
     fn apply(&mut self, command: Command) -> Output {
         match command {
-            Command::Unauthenticated(_) if self.needs_token.get() => Output::NotAuthenticated,
+            Command::Unauthenticated(_) if self.access.get().enabled => Output::NotAuthenticated,
             Command::Store(command) | Command::Unauthenticated(Change::Store(command)) => {
-                Output::Store(self.apply_to_store(command))
+                self.apply_to_store(command)
             }
             Command::Extra(change) | Command::Unauthenticated(Change::Extra(change)) => {
-                Output::Extra(self.change(&change))
+                self.apply_extra(&change)
             }
             Command::Lease(command) => Output::Lease(self.leases.apply(&mut self.store, command)),
         }
@@ -323,7 +379,7 @@ impl Machine for State {
             store,
             watch::Sender::default(),
             SharedClocks::default(),
-            NeedsToken::default(),
+            SharedAccess::default(),
             Arc::new(AtomicU32::new(1)),
         );
         Ok((state?, note))
@@ -343,8 +399,12 @@ impl Machine for State {
 
     fn restore_over(self, from: &mut dyn Read) -> io::Result<Self> {
         let clocks = self.clocks();
-        let store = Machine::restore_over(self.store, from)?;
-        State::with(store, self.records, clocks, self.needs_token, self.version)
+        // Nobody may read the new keys under the old permissions.
+        let store = self.store.restore_over_with(from, |view| {
+            self.access.set(view.extra(auth::RECORD).as_ref());
+            Ok(())
+        })?;
+        State::with(store, self.records, clocks, self.access, self.version)
     }
 }
 

@@ -3,21 +3,22 @@
 //! Everything is in one replicated record, so each change sees the latest state and applies
 //! atomically. Nothing here does I/O.
 
-use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 use tonic::Status;
 
+use super::grants::Grants;
+
 /// The name of the superuser. It is also the name of the role that has all permissions.
 pub(super) const ROOT: &str = "root";
 
 /// All users and roles.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct Access {
+pub(crate) struct Access {
     /// Whether clients have to log in.
-    pub(super) enabled: bool,
+    pub(crate) enabled: bool,
     /// Counts the changes. As in etcd, enabling authentication is not counted.
     pub(super) revision: u64,
     /// The key that signs the tokens. Enabling authentication creates a new key.
@@ -71,6 +72,14 @@ impl Default for Access {
 }
 
 impl Access {
+    /// Permits nothing, because nobody can log in.
+    pub(super) fn locked() -> Self {
+        Access {
+            enabled: true,
+            ..Access::default()
+        }
+    }
+
     /// Requires clients to log in. `key` signs their tokens.
     pub(super) fn enable(&mut self, key: [u8; 32]) -> Result<(), Status> {
         if self.enabled {
@@ -96,6 +105,18 @@ impl Access {
 
     pub(super) fn users(&self) -> impl Iterator<Item = &String> {
         self.users.keys()
+    }
+
+    /// Whether there are users. Without users, no single change can enable authentication.
+    pub(crate) fn has_users(&self) -> bool {
+        self.enabled || !self.users.is_empty()
+    }
+
+    /// The number of users, roles, granted roles and permissions.
+    pub(super) fn size(&self) -> usize {
+        let users = self.users.values().map(|user| 1 + user.roles.len());
+        let roles = self.roles.values().map(|permissions| 1 + permissions.len());
+        users.chain(roles).sum()
     }
 
     pub(super) fn roles(&self) -> impl Iterator<Item = &String> {
@@ -228,57 +249,11 @@ impl Access {
             .is_some_and(|user| user.roles.contains(ROOT))
     }
 
-    /// Whether the user's roles permit reading or writing (as given by `what`) the whole range.
-    /// Several permissions may cover the range together.
-    pub(super) fn permits(&self, user: &str, what: Use, key: &[u8], end: &[u8]) -> bool {
-        let Some(user) = self.users.get(user) else {
-            return false;
-        };
-        if user.roles.contains(ROOT) {
-            return true;
-        }
-        let granted = user.roles.iter().filter_map(|role| self.roles.get(role));
-        let granted = granted.flatten().filter(|permission| match what {
-            Use::Read => permission.read,
-            Use::Write => permission.write,
-        });
-        let mut granted: Vec<_> = granted
-            .map(|permission| {
-                (
-                    &permission.key[..],
-                    End::new(&permission.key, &permission.end),
-                )
-            })
-            .collect();
-        granted.sort_unstable();
-        let wanted = End::new(key, end);
-        // All keys from `key` up to `covered` are permitted.
-        let mut covered = End::Before(key.into());
-        for (from, to) in granted {
-            if covered >= wanted || covered < End::Before(from.into()) {
-                break;
-            }
-            covered = covered.max(to);
-        }
-        covered >= wanted
-    }
-}
-
-/// The end of a range. `Never`, for a range without an end, is greater than every other end.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-enum End<'a> {
-    Before(Cow<'a, [u8]>),
-    Never,
-}
-
-impl<'a> End<'a> {
-    fn new(key: &[u8], end: &'a [u8]) -> Self {
-        match end {
-            // The range for a single key ends just before the next possible key.
-            [] => End::Before([key, &[0]].concat().into()),
-            [0] => End::Never,
-            _ => End::Before(end.into()),
-        }
+    /// The permissions of all of a user's roles.
+    pub(super) fn grants(&self, user: &str) -> Grants {
+        let roles = self.users.get(user).into_iter();
+        let roles = roles.flat_map(|user| &user.roles);
+        Grants::new(roles.filter_map(|role| self.roles.get(role)).flatten())
     }
 }
 
@@ -306,60 +281,4 @@ pub(super) fn no_name() -> Status {
 /// The error for a change that could lock out all administrators.
 fn locks_out() -> Status {
     Status::invalid_argument("etcdserver: invalid auth management")
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn permission(key: &'static str, end: &'static str, read: bool, write: bool) -> Permission {
-        let (key, end) = (key.into(), end.into());
-        Permission {
-            key,
-            end,
-            read,
-            write,
-        }
-    }
-
-    #[test]
-    fn permissions_of_several_roles_cover_a_range_together() {
-        let mut access = Access::default();
-        access.add_user("user", None).unwrap();
-        for (role, permission) in [
-            ("one", permission("b", "d", true, false)),
-            ("two", permission("c", "f", true, true)),
-            ("two", permission("k", "", true, false)),
-            ("two", permission("x", "\0", true, false)),
-        ] {
-            if access.role(role).is_err() {
-                access.add_role(role).unwrap();
-                access.grant_role("user", role).unwrap();
-            }
-            access.grant(role, permission).unwrap();
-        }
-        for (key, end, read, write) in [
-            ("b", "f", true, false),
-            ("c", "f", true, true),
-            ("e", "", true, true),
-            ("f", "", false, false),
-            ("a", "c", false, false),
-            ("b", "g", false, false),
-            ("k", "", true, false),
-            ("k", "k\0", true, false),
-            ("k", "l", false, false),
-            ("k\0", "", false, false),
-            ("x", "\0", true, false),
-            ("y", "z", true, false),
-            ("w", "\0", false, false),
-        ] {
-            let permits = |what| access.permits("user", what, key.as_bytes(), end.as_bytes());
-            assert_eq!(
-                (permits(Use::Read), permits(Use::Write)),
-                (read, write),
-                "{key:?} {end:?}"
-            );
-            assert!(!access.permits("nobody", Use::Read, key.as_bytes(), end.as_bytes()));
-        }
-    }
 }

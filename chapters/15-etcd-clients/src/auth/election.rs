@@ -1,11 +1,14 @@
 //! Checks the permission for each request of an election.
 
+use std::sync::Arc;
+
 use bytes::Bytes;
 use tonic::{Request, Response, Status, async_trait};
 
-use super::guard::may_queue;
-use super::stream::{BoxStream, until_enabled};
-use super::{Guard, Use};
+use super::guard::{READ_AND_WRITE, may_queue};
+use super::stream::{BoxStream, while_permitted};
+use super::{Access, Caller, Guard, Use};
+use crate::problem;
 use crate::proto::v3electionpb::election_server::Election;
 use crate::proto::v3electionpb::{
     CampaignRequest, CampaignResponse, LeaderRequest, LeaderResponse, ProclaimRequest,
@@ -22,10 +25,12 @@ impl<S: Election> Election for Guard<S> {
     ) -> Result<Response<CampaignResponse>, Status> {
         let caller = self.auth.caller(request.metadata()).await?;
         let campaign = request.get_ref();
-        may_queue(&caller, &[Use::Read, Use::Write], &campaign.name)?;
-        self.may_use_lease(&caller, Use::Write, campaign.lease)
+        let name = campaign.name.clone();
+        may_queue(&caller, &READ_AND_WRITE, &name)?;
+        self.may_use_leases(&caller, Use::Write, [campaign.lease])
             .await?;
-        self.service.campaign(request).await
+        self.wait_in_line(caller, name, self.service.campaign(request))
+            .await
     }
 
     async fn proclaim(
@@ -33,9 +38,10 @@ impl<S: Election> Election for Guard<S> {
         request: Request<ProclaimRequest>,
     ) -> Result<Response<ProclaimResponse>, Status> {
         let caller = self.auth.caller(request.metadata()).await?;
+        caller.must_be_known()?;
         if let Some(leader) = &request.get_ref().leader {
-            caller.may(Use::Write, &leader.key, &[])?;
-            self.may_use_lease(&caller, Use::Write, leader.lease)
+            may_lead(&caller, &leader.key)?;
+            self.may_use_leases(&caller, Use::Write, [leader.lease])
                 .await?;
         }
         self.service.proclaim(request).await
@@ -46,20 +52,30 @@ impl<S: Election> Election for Guard<S> {
         request: Request<LeaderRequest>,
     ) -> Result<Response<LeaderResponse>, Status> {
         let caller = self.auth.caller(request.metadata()).await?;
-        may_queue(&caller, &[Use::Read], &request.get_ref().name)?;
-        self.service.leader(request).await
+        let name = request.get_ref().name.clone();
+        let check = |caller: &Caller| may_queue(caller, &[Use::Read], &name);
+        check(&caller)?;
+        let answer = self.service.leader(request).await?;
+        self.auth.check_again(&caller, check)?;
+        Ok(answer)
     }
 
     async fn observe(
         &self,
         request: Request<LeaderRequest>,
     ) -> Result<Response<Self::ObserveStream>, Status> {
-        let member = self.auth.member.clone();
-        let needs_token = member.needs_token();
         let caller = self.auth.caller(request.metadata()).await?;
-        may_queue(&caller, &[Use::Read], &request.get_ref().name)?;
+        let name = request.get_ref().name.clone();
+        may_queue(&caller, &[Use::Read], &name)?;
         let answers = self.service.observe(request).await?;
-        Ok(answers.map(|answers| until_enabled(answers, needs_token, member)))
+        let condition = Arc::new(move |access: Arc<Access>| {
+            if access.enabled && caller.login.is_none() {
+                return Err(problem::stream_needs_token());
+            }
+            may_queue(&caller.under(access)?, &[Use::Read], &name)
+        });
+        let member = self.auth.member.clone();
+        Ok(answers.map(|answers| while_permitted(answers, member, condition)))
     }
 
     async fn resign(
@@ -69,7 +85,14 @@ impl<S: Election> Election for Guard<S> {
         let caller = self.auth.caller(request.metadata()).await?;
         let leader = request.get_ref().leader.as_ref();
         let key = leader.map_or(Bytes::new(), |leader| leader.key.clone());
-        caller.may(Use::Write, &key, &[])?;
+        may_lead(&caller, &key)?;
         self.service.resign(request).await
     }
+}
+
+/// A leader's requests compare its key's revision before they write the key.
+fn may_lead(caller: &Caller, key: &[u8]) -> Result<(), Status> {
+    READ_AND_WRITE
+        .iter()
+        .try_for_each(|what| caller.may(*what, key, &[]))
 }

@@ -1,29 +1,28 @@
 //! Checks the permission for each request before it reaches a service.
 
 use std::collections::HashSet;
+use std::sync::Arc;
 
+use bytes::Bytes;
 use tonic::metadata::MetadataMap;
-use tonic::{Request, Response, Status, Streaming, async_trait};
+use tonic::{Request, Response, Status, async_trait};
 
+use super::stream::violated;
 use super::{Auth, Caller, Use};
-use crate::problem;
 use crate::proto::etcdserverpb::alarm_request::AlarmAction;
 use crate::proto::etcdserverpb::cluster_server::Cluster;
 use crate::proto::etcdserverpb::kv_server::Kv;
-use crate::proto::etcdserverpb::lease_server::Lease;
 use crate::proto::etcdserverpb::maintenance_server::Maintenance;
 use crate::proto::etcdserverpb::request_op::Request as Operation;
 use crate::proto::etcdserverpb::{
     AlarmRequest, AlarmResponse, CompactionRequest, CompactionResponse, DefragmentRequest,
     DefragmentResponse, DeleteRangeRequest, DeleteRangeResponse, DowngradeRequest,
-    DowngradeResponse, HashKvRequest, HashKvResponse, HashRequest, HashResponse, LeaseGrantRequest,
-    LeaseGrantResponse, LeaseKeepAliveRequest, LeaseLeasesRequest, LeaseLeasesResponse,
-    LeaseRevokeRequest, LeaseRevokeResponse, LeaseTimeToLiveRequest, LeaseTimeToLiveResponse,
-    MemberAddRequest, MemberAddResponse, MemberListRequest, MemberListResponse,
-    MemberPromoteRequest, MemberPromoteResponse, MemberRemoveRequest, MemberRemoveResponse,
-    MemberUpdateRequest, MemberUpdateResponse, MoveLeaderRequest, MoveLeaderResponse, PutRequest,
-    PutResponse, RangeRequest, RangeResponse, SnapshotRequest, StatusRequest, StatusResponse,
-    TxnRequest, TxnResponse,
+    DowngradeResponse, HashKvRequest, HashKvResponse, HashRequest, HashResponse, MemberAddRequest,
+    MemberAddResponse, MemberListRequest, MemberListResponse, MemberPromoteRequest,
+    MemberPromoteResponse, MemberRemoveRequest, MemberRemoveResponse, MemberUpdateRequest,
+    MemberUpdateResponse, MoveLeaderRequest, MoveLeaderResponse, PutRequest, PutResponse,
+    RangeRequest, RangeResponse, SnapshotRequest, StatusRequest, StatusResponse, TxnRequest,
+    TxnResponse,
 };
 use crate::proto::v3lockpb::lock_server::Lock;
 use crate::proto::v3lockpb::{LockRequest, LockResponse, UnlockRequest, UnlockResponse};
@@ -41,32 +40,34 @@ impl<S> Guard<S> {
         Guard { auth, service }
     }
 
-    /// Returns an error unless the caller has the permission `what` for all keys of a lease. Using
-    /// a lease can affect when these keys are deleted.
-    pub(super) async fn may_use_lease(
-        &self,
-        caller: &Caller,
-        what: Use,
-        id: i64,
-    ) -> Result<(), Status> {
-        // Without authentication, there is no need to look the keys up.
-        if id == 0 || !caller.access.enabled {
-            return Ok(());
-        }
-        let view = self.auth.member.view().await?;
-        let lease = view.lease(id).map_err(|error| problem::broken(&error))?;
-        let mut keys = lease.iter().flat_map(|lease| &lease.keys);
-        keys.try_for_each(|key| caller.may(what, key, &[]))
-    }
-
+    /// Returns an error unless the caller has the role `root` now. Changes of the membership are
+    /// not checked again when they are applied, so this catches up even if authentication seems to
+    /// be disabled.
     async fn must_be_root(&self, metadata: &MetadataMap) -> Result<(), Status> {
-        self.auth.caller(metadata).await?.must_be_root()
+        if self.auth.member.access().has_users() {
+            self.auth.member.catch_up().await?;
+        }
+        self.auth.recent_caller(metadata).await?.must_be_root()
     }
 
-    async fn must_be_known(&self, metadata: &MetadataMap) -> Result<(), Status> {
-        self.auth.caller(metadata).await?.must_be_known()
+    /// Waits for a lock or an election, but only while the caller has the permission for it.
+    pub(super) async fn wait_in_line<T>(
+        &self,
+        caller: Caller,
+        name: Bytes,
+        waiting: impl Future<Output = Result<T, Status>>,
+    ) -> Result<T, Status> {
+        let condition = move |access| may_queue(&caller.under(access)?, &READ_AND_WRITE, &name);
+        tokio::select! {
+            biased;
+            status = violated(self.auth.member.clone(), Arc::new(condition)) => Err(status),
+            result = waiting => result,
+        }
     }
 }
+
+/// What a client needs to take part in a lock or an election.
+pub(super) const READ_AND_WRITE: [Use; 2] = [Use::Read, Use::Write];
 
 fn may_put(caller: &Caller, put: &PutRequest) -> Result<(), Status> {
     caller.may(Use::Write, &put.key, &[])?;
@@ -109,6 +110,15 @@ fn may_run(caller: &Caller, txn: &TxnRequest, leases: &mut HashSet<i64>) -> Resu
     Ok(())
 }
 
+fn has_writes(txn: &TxnRequest) -> bool {
+    let mut operations = txn.success.iter().chain(&txn.failure);
+    operations.any(|operation| match &operation.request {
+        Some(Operation::RequestPut(_) | Operation::RequestDeleteRange(_)) => true,
+        Some(Operation::RequestTxn(txn)) => has_writes(txn),
+        Some(Operation::RequestRange(_)) | None => false,
+    })
+}
+
 /// Returns an error unless the caller may use all keys of a lock or an election. These keys begin
 /// with its name and a slash.
 pub(super) fn may_queue(caller: &Caller, what: &[Use], name: &[u8]) -> Result<(), Status> {
@@ -125,19 +135,24 @@ impl<S: Kv> Kv for Guard<S> {
     ) -> Result<Response<RangeResponse>, Status> {
         let range = request.get_ref();
         let caller = if range.serializable {
-            self.auth.local_caller(request.metadata())?
+            self.auth.recent_caller(request.metadata()).await?
         } else {
             self.auth.caller(request.metadata()).await?
         };
-        caller.may(Use::Read, &range.key, &range.range_end)?;
-        self.service.range(request).await
+        let (key, end) = (range.key.clone(), range.range_end.clone());
+        let check = |caller: &Caller| caller.may(Use::Read, &key, &end);
+        check(&caller)?;
+        let answer = self.service.range(request).await?;
+        self.auth.check_again(&caller, check)?;
+        Ok(answer)
     }
 
     async fn put(&self, request: Request<PutRequest>) -> Result<Response<PutResponse>, Status> {
         let caller = self.auth.caller(request.metadata()).await?;
         let put = request.get_ref();
         may_put(&caller, put)?;
-        self.may_use_lease(&caller, Use::Write, put.lease).await?;
+        self.may_use_leases(&caller, Use::Write, [put.lease])
+            .await?;
         self.service.put(request).await
     }
 
@@ -152,76 +167,30 @@ impl<S: Kv> Kv for Guard<S> {
 
     async fn txn(&self, request: Request<TxnRequest>) -> Result<Response<TxnResponse>, Status> {
         let caller = self.auth.caller(request.metadata()).await?;
-        if caller.access.enabled {
+        caller.must_be_known()?;
+        let txn = request.get_ref();
+        if !caller.is_root() {
             let mut leases = HashSet::new();
-            may_run(&caller, request.get_ref(), &mut leases)?;
-            for lease in leases {
-                self.may_use_lease(&caller, Use::Write, lease).await?;
-            }
+            may_run(&caller, txn, &mut leases)?;
+            self.may_use_leases(&caller, Use::Write, leases).await?;
         }
-        self.service.txn(request).await
+        // A transaction without writes does not go through the log, where it would be checked
+        // again. Without authentication, the member refuses it once it learns of a change.
+        let reads = (caller.access.enabled && !has_writes(txn)).then(|| txn.clone());
+        let answer = self.service.txn(request).await?;
+        if let Some(reads) = reads {
+            let check = |caller: &Caller| may_run(caller, &reads, &mut HashSet::new());
+            self.auth.check_again(&caller, check)?;
+        }
+        Ok(answer)
     }
 
     async fn compact(
         &self,
         request: Request<CompactionRequest>,
     ) -> Result<Response<CompactionResponse>, Status> {
-        self.must_be_known(request.metadata()).await?;
+        self.auth.caller(request.metadata()).await?.must_be_root()?;
         self.service.compact(request).await
-    }
-}
-
-#[async_trait]
-impl<S: Lease> Lease for Guard<S> {
-    type LeaseKeepAliveStream = S::LeaseKeepAliveStream;
-
-    async fn lease_grant(
-        &self,
-        request: Request<LeaseGrantRequest>,
-    ) -> Result<Response<LeaseGrantResponse>, Status> {
-        self.must_be_known(request.metadata()).await?;
-        self.service.lease_grant(request).await
-    }
-
-    async fn lease_revoke(
-        &self,
-        request: Request<LeaseRevokeRequest>,
-    ) -> Result<Response<LeaseRevokeResponse>, Status> {
-        let caller = self.auth.caller(request.metadata()).await?;
-        caller.must_be_known()?;
-        let id = request.get_ref().id;
-        self.may_use_lease(&caller, Use::Write, id).await?;
-        self.service.lease_revoke(request).await
-    }
-
-    async fn lease_keep_alive(
-        &self,
-        request: Request<Streaming<LeaseKeepAliveRequest>>,
-    ) -> Result<Response<Self::LeaseKeepAliveStream>, Status> {
-        let caller = self.auth.local_caller(request.metadata())?;
-        caller.must_be_known()?;
-        self.service.lease_keep_alive(request).await
-    }
-
-    async fn lease_time_to_live(
-        &self,
-        request: Request<LeaseTimeToLiveRequest>,
-    ) -> Result<Response<LeaseTimeToLiveResponse>, Status> {
-        let caller = self.auth.caller(request.metadata()).await?;
-        caller.must_be_known()?;
-        let lease = request.get_ref();
-        if lease.keys {
-            self.may_use_lease(&caller, Use::Read, lease.id).await?;
-        }
-        self.service.lease_time_to_live(request).await
-    }
-
-    async fn lease_leases(
-        &self,
-        request: Request<LeaseLeasesRequest>,
-    ) -> Result<Response<LeaseLeasesResponse>, Status> {
-        self.must_be_known(request.metadata()).await?;
-        self.service.lease_leases(request).await
     }
 }
 
@@ -230,9 +199,12 @@ impl<S: Lock> Lock for Guard<S> {
     async fn lock(&self, request: Request<LockRequest>) -> Result<Response<LockResponse>, Status> {
         let caller = self.auth.caller(request.metadata()).await?;
         let lock = request.get_ref();
-        may_queue(&caller, &[Use::Read, Use::Write], &lock.name)?;
-        self.may_use_lease(&caller, Use::Write, lock.lease).await?;
-        self.service.lock(request).await
+        let name = lock.name.clone();
+        may_queue(&caller, &READ_AND_WRITE, &name)?;
+        self.may_use_leases(&caller, Use::Write, [lock.lease])
+            .await?;
+        self.wait_in_line(caller, name, self.service.lock(request))
+            .await
     }
 
     async fn unlock(
@@ -245,7 +217,6 @@ impl<S: Lock> Lock for Guard<S> {
     }
 }
 
-/// Listing the members requires no token, because clients need the list to connect.
 #[async_trait]
 impl<S: Cluster> Cluster for Guard<S> {
     async fn member_add(
@@ -276,6 +247,10 @@ impl<S: Cluster> Cluster for Guard<S> {
         &self,
         request: Request<MemberListRequest>,
     ) -> Result<Response<MemberListResponse>, Status> {
+        self.auth
+            .recent_caller(request.metadata())
+            .await?
+            .must_be_known()?;
         self.service.member_list(request).await
     }
 
@@ -288,8 +263,7 @@ impl<S: Cluster> Cluster for Guard<S> {
     }
 }
 
-/// The status of a member and the list of alarms need no token, so that any monitoring program can
-/// read them.
+/// The calls that examine or repair a single member need no quorum.
 #[async_trait]
 impl<S: Maintenance> Maintenance for Guard<S> {
     type SnapshotStream = S::SnapshotStream;
@@ -298,7 +272,12 @@ impl<S: Maintenance> Maintenance for Guard<S> {
         &self,
         request: Request<AlarmRequest>,
     ) -> Result<Response<AlarmResponse>, Status> {
-        if request.get_ref().action != i32::from(AlarmAction::Get) {
+        if request.get_ref().action == i32::from(AlarmAction::Get) {
+            self.auth
+                .recent_caller(request.metadata())
+                .await?
+                .must_be_known()?;
+        } else {
             self.must_be_root(request.metadata()).await?;
         }
         self.service.alarm(request).await
@@ -308,6 +287,10 @@ impl<S: Maintenance> Maintenance for Guard<S> {
         &self,
         request: Request<StatusRequest>,
     ) -> Result<Response<StatusResponse>, Status> {
+        self.auth
+            .recent_caller(request.metadata())
+            .await?
+            .must_be_known()?;
         self.service.status(request).await
     }
 
@@ -315,12 +298,18 @@ impl<S: Maintenance> Maintenance for Guard<S> {
         &self,
         request: Request<DefragmentRequest>,
     ) -> Result<Response<DefragmentResponse>, Status> {
-        self.auth.local_caller(request.metadata())?.must_be_root()?;
+        self.auth
+            .recent_caller(request.metadata())
+            .await?
+            .must_be_root()?;
         self.service.defragment(request).await
     }
 
     async fn hash(&self, request: Request<HashRequest>) -> Result<Response<HashResponse>, Status> {
-        self.auth.local_caller(request.metadata())?.must_be_root()?;
+        self.auth
+            .recent_caller(request.metadata())
+            .await?
+            .must_be_root()?;
         self.service.hash(request).await
     }
 
@@ -328,7 +317,10 @@ impl<S: Maintenance> Maintenance for Guard<S> {
         &self,
         request: Request<HashKvRequest>,
     ) -> Result<Response<HashKvResponse>, Status> {
-        self.auth.local_caller(request.metadata())?.must_be_root()?;
+        self.auth
+            .recent_caller(request.metadata())
+            .await?
+            .must_be_root()?;
         self.service.hash_kv(request).await
     }
 
@@ -336,7 +328,10 @@ impl<S: Maintenance> Maintenance for Guard<S> {
         &self,
         request: Request<SnapshotRequest>,
     ) -> Result<Response<Self::SnapshotStream>, Status> {
-        self.auth.local_caller(request.metadata())?.must_be_root()?;
+        self.auth
+            .recent_caller(request.metadata())
+            .await?
+            .must_be_root()?;
         self.service.snapshot(request).await
     }
 

@@ -4,13 +4,19 @@
 //! each request. [`Guard`] checks the requests before they reach a service, so the services know
 //! nothing about users.
 //!
+//! Permissions can change while a request is in progress. So a read is checked again when its
+//! answer is ready, and a write when the members apply it.
+//!
 //! As in etcd, the user `root` and all other users with the role `root` may do everything. Clients
 //! need no token until somebody enables authentication.
 
 mod access;
+mod caller;
 mod check;
 mod election;
+mod grants;
 mod guard;
+mod lease;
 mod password;
 mod service;
 mod stream;
@@ -19,46 +25,37 @@ mod tests;
 mod token;
 mod watch;
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, PoisonError, RwLock};
 
 use bytes::Bytes;
 use tonic::Status;
 use tonic::metadata::MetadataMap;
 
+pub(crate) use access::Access;
 pub use access::Use;
-pub(crate) use check::{is_unchecked, spawn, with_check};
+pub use caller::Caller;
+pub(crate) use caller::{Login, denied};
+pub(crate) use check::{Origin, is_unchecked, origin, spawn, with_check};
 pub use guard::Guard;
+pub(crate) use lease::check_renewals;
 pub use service::AuthService;
 
-use self::access::Access;
 use crate::member::Member;
-use crate::state::Records;
+use crate::problem;
 
 /// The replicated record with all users and roles.
-const RECORD: &str = "auth";
-
-/// The metadata keys that may carry the token, as in etcd.
-const TOKEN: [&str; 2] = ["token", "authorization"];
+pub(crate) const RECORD: &str = "auth";
 
 /// Identifies the senders of requests. Cheap to clone.
 #[derive(Clone)]
 pub struct Auth {
     member: Member,
-    latest: Arc<Mutex<Latest>>,
-}
-
-/// The most recently decoded version of the record.
-#[derive(Default)]
-struct Latest {
-    record: Bytes,
-    access: Arc<Access>,
 }
 
 impl Auth {
     /// Creates an authenticator for the users and roles of this member's cluster.
     pub fn new(member: Member) -> Self {
-        let latest = Arc::default();
-        Auth { member, latest }
+        Auth { member }
     }
 
     /// Returns the sender of a request with this metadata, and the sender's latest permissions.
@@ -66,44 +63,80 @@ impl Auth {
     /// # Errors
     /// Fails if the token is invalid, or the cluster does not answer.
     pub async fn caller(&self, metadata: &MetadataMap) -> Result<Caller, Status> {
-        if self.access()?.enabled {
+        if self.member.needs_token() {
             // A permission that was revoked before this request must no longer apply.
             self.member.catch_up().await?;
         }
-        self.local_caller(metadata)
+        self.recent_caller(metadata).await
     }
 
     /// Returns the sender of a request with this metadata, and the sender's permissions as this
     /// member knows them. This needs no quorum.
     ///
     /// # Errors
-    /// Fails if the token is invalid.
+    /// Fails if the token is invalid. In a cluster with users, it also fails until the member has
+    /// caught up for the first time since its start.
     pub fn local_caller(&self, metadata: &MetadataMap) -> Result<Caller, Status> {
-        let access = self.access()?;
-        check::remember(access.enabled);
-        Caller::new(access, metadata)
+        if self.may_be_outdated() {
+            return Err(problem::no_leader());
+        }
+        let caller = Caller::new(self.member.access(), metadata)?;
+        check::remember(&caller);
+        Ok(caller)
     }
 
-    fn access(&self) -> Result<Arc<Access>, Status> {
-        let records = self.member.records();
-        let Some(record) = records.get(RECORD) else {
-            return Ok(Arc::default());
-        };
-        let mut latest = self.latest.lock().unwrap_or_else(PoisonError::into_inner);
-        // Comparing addresses is enough to detect a change: `latest` keeps the old record in
-        // memory, so a new record cannot have the same address.
-        if (latest.record.as_ptr(), latest.record.len()) != (record.as_ptr(), record.len()) {
-            latest.access = Arc::new(decode(Some(record))?);
-            latest.record = record.clone();
+    /// Returns the sender like [`local_caller`](Auth::local_caller), but waits for the cluster if
+    /// the member has only just started.
+    async fn recent_caller(&self, metadata: &MetadataMap) -> Result<Caller, Status> {
+        if self.may_be_outdated() {
+            self.member.catch_up().await?;
         }
-        Ok(Arc::clone(&latest.access))
+        self.local_caller(metadata)
+    }
+
+    /// Whether this member may have lost or missed a change of permissions while it was down.
+    ///
+    /// A crash can lose the knowledge that the last entries of the log are committed, and one of
+    /// them may enable authentication or delete a user. That cannot happen without users: a change
+    /// is proposed only after the previous one is committed, and the log stores the commit index
+    /// with each new entry. So a cluster without users serves local reads right after a start.
+    fn may_be_outdated(&self) -> bool {
+        !self.member.has_caught_up() && self.member.access().has_users()
+    }
+
+    /// Repeats `check` if the users or roles have changed since `caller` was identified. Call it
+    /// after a read, which may have seen keys that are newer than the caller's permissions.
+    fn check_again(
+        &self,
+        caller: &Caller,
+        check: impl FnOnce(&Caller) -> Result<(), Status>,
+    ) -> Result<(), Status> {
+        let access = self.member.access();
+        if Arc::ptr_eq(&access, &caller.access) {
+            return Ok(());
+        }
+        check(&caller.under(access)?)
     }
 }
 
-/// Whether clients need a token.
-pub(crate) fn is_enabled(records: &Records) -> bool {
-    // If the record cannot be read, deny all access.
-    decode(records.get(RECORD)).map_or(true, |access| access.enabled)
+/// The users and roles as of the last command that a member has applied.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct SharedAccess(Arc<RwLock<Arc<Access>>>);
+
+impl SharedAccess {
+    pub(crate) fn get(&self) -> Arc<Access> {
+        Arc::clone(&self.0.read().unwrap_or_else(PoisonError::into_inner))
+    }
+
+    /// Publishes a new value of [`RECORD`].
+    pub(crate) fn set(&self, record: Option<&Bytes>) {
+        let access = decode(record).unwrap_or_else(|status| {
+            let why = status.message();
+            tracing::error!("{why}. All clients are refused: restore the cluster from a backup");
+            Access::locked()
+        });
+        *self.0.write().unwrap_or_else(PoisonError::into_inner) = Arc::new(access);
+    }
 }
 
 fn decode(record: Option<&Bytes>) -> Result<Access, Status> {
@@ -117,55 +150,4 @@ fn decode(record: Option<&Bytes>) -> Result<Access, Status> {
 fn encode(access: &Access) -> Result<Bytes, Status> {
     let record = serde_json::to_vec(access).map(Bytes::from);
     record.map_err(|error| Status::internal(format!("etcdserver: cannot store the users: {error}")))
-}
-
-/// The sender of a request. While authentication is disabled, every sender may do everything.
-#[derive(Clone, Debug)]
-pub struct Caller {
-    access: Arc<Access>,
-    /// `None` without a token, or while authentication is disabled.
-    name: Option<String>,
-}
-
-impl Caller {
-    fn new(access: Arc<Access>, metadata: &MetadataMap) -> Result<Self, Status> {
-        let token = TOKEN.iter().find_map(|name| metadata.get(*name));
-        let name = match token {
-            Some(token) if access.enabled => {
-                let token = token.to_str().unwrap_or_default();
-                let name = token::verify(&access, token);
-                Some(name.ok_or_else(|| Status::unauthenticated("etcdserver: invalid auth token"))?)
-            }
-            _ => None,
-        };
-        Ok(Caller { access, name })
-    }
-
-    /// Returns an error unless the caller has the permission `what` for all keys of a range. `end`
-    /// has the same meaning as in [`Keys`](ch14_key_value_store::api::Keys::end).
-    pub fn may(&self, what: Use, key: &[u8], end: &[u8]) -> Result<(), Status> {
-        self.check(|access, name| access.permits(name, what, key, end))
-    }
-
-    /// Returns an error unless the caller has the role `root`.
-    pub fn must_be_root(&self) -> Result<(), Status> {
-        self.check(Access::is_root)
-    }
-
-    /// Returns an error unless the caller has logged in.
-    pub fn must_be_known(&self) -> Result<(), Status> {
-        self.check(|_, _| true)
-    }
-
-    fn check(&self, is_permitted: impl FnOnce(&Access, &str) -> bool) -> Result<(), Status> {
-        if !self.access.enabled {
-            return Ok(());
-        }
-        let name = self.name.as_deref().ok_or_else(access::no_name)?;
-        if is_permitted(&self.access, name) {
-            Ok(())
-        } else {
-            Err(Status::permission_denied("etcdserver: permission denied"))
-        }
-    }
 }

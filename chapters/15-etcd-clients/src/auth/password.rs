@@ -9,22 +9,32 @@ use argon2::password_hash::{PasswordHasher, PasswordVerifier};
 use tokio::sync::Semaphore;
 use tonic::Status;
 
+use crate::state::limits;
+
 /// The maximum number of passwords that are hashed at the same time. Each one needs 19 MiB.
 static RUNNING: Semaphore = Semaphore::const_new(2);
 
-/// The maximum number of requests that wait for a hash.
+/// The places for requests that wait for a hash.
 static WAITING: Semaphore = Semaphore::const_new(256);
+
+/// A request takes another place for this many bytes of its password. So the queue holds at most
+/// 4 MiB of passwords.
+const PLACE: usize = 16 << 10;
+
+/// A hash that matches no password.
+pub(super) const UNUSABLE: &str = "!";
 
 /// Hashes a new password with a random salt.
 pub(super) async fn hash(password: String) -> Result<String, Status> {
-    run(move || new_hash(&password)).await?
+    run(password.len(), move || new_hash(&password)).await?
 }
 
 /// Whether `password` matches `hash`. Without a hash, this returns `false` but takes just as long,
 /// so timing does not reveal which users exist.
 pub(super) async fn is_correct(password: String, hash: Option<String>) -> Result<bool, Status> {
     static OTHER: LazyLock<Option<String>> = LazyLock::new(|| new_hash("").ok());
-    run(move || {
+    run(password.len(), move || {
+        let hash = hash.filter(|hash| hash != UNUSABLE);
         let exists = hash.is_some();
         let Some(hash) = hash.or_else(|| OTHER.clone()) else {
             return false;
@@ -45,9 +55,14 @@ fn new_hash(password: &str) -> Result<String, Status> {
     hash.map(|hash| hash.to_string())
 }
 
-async fn run<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> Result<T, Status> {
-    let Ok(_waiting) = WAITING.try_acquire() else {
-        return Err(Status::resource_exhausted("etcdserver: too many requests"));
+/// Runs `work` on a password of `size` bytes.
+async fn run<T: Send + 'static>(
+    size: usize,
+    work: impl FnOnce() -> T + Send + 'static,
+) -> Result<T, Status> {
+    let places = u32::try_from(1 + size / PLACE).unwrap_or(u32::MAX);
+    let Ok(_waiting) = WAITING.try_acquire_many(places) else {
+        return Err(limits::logins());
     };
     let running = RUNNING.acquire().await;
     let work = tokio::task::spawn_blocking(move || {

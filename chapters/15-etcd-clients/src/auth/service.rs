@@ -22,6 +22,11 @@ use crate::proto::etcdserverpb::{
     AuthUserListRequest, AuthUserListResponse, AuthUserRevokeRoleRequest,
     AuthUserRevokeRoleResponse, AuthenticateRequest, AuthenticateResponse, ResponseHeader,
 };
+use crate::state::{MAX_RECORD, limits};
+
+/// The size up to which users, roles and permissions can be added, in bytes. The rest of the record
+/// is left for changes that must always succeed, such as disabling authentication.
+const MAX_ACCESS: usize = MAX_RECORD - (16 << 10);
 
 /// The `Auth` service.
 #[derive(Clone)]
@@ -53,8 +58,13 @@ impl AuthService {
         let update = self.auth.member.update(RECORD, |record| {
             let mut access = decode(record)?;
             Caller::new(Arc::new(access.clone()), metadata)?.must_be_root()?;
+            let before = access.size();
             change(&mut access)?;
-            encode(&access).map(Some)
+            let changed = encode(&access)?;
+            if changed.len() > MAX_ACCESS && access.size() > before {
+                return Err(limits::users(MAX_ACCESS));
+            }
+            Ok(Some(changed))
         });
         update.await?;
         Ok(self.header())
@@ -63,7 +73,7 @@ impl AuthService {
     /// Returns the current users and roles, and the sender of the request.
     async fn read(&self, metadata: &MetadataMap) -> Result<(Arc<Access>, Caller), Status> {
         self.auth.member.catch_up().await?;
-        let access = self.auth.access()?;
+        let access = self.auth.member.access();
         let caller = Caller::new(Arc::clone(&access), metadata)?;
         Ok((access, caller))
     }
@@ -114,15 +124,17 @@ impl auth_server::Auth for AuthService {
     ) -> Result<Response<AuthenticateResponse>, Status> {
         let AuthenticateRequest { name, password } = request.into_inner();
         self.auth.member.catch_up().await?;
-        let access = self.auth.access()?;
+        let access = self.auth.member.access();
         if !access.enabled {
             let text = "etcdserver: authentication is not enabled";
             return Err(Status::failed_precondition(text));
         }
         let user = access.user(&name).ok();
         let hash = user.and_then(|user| user.password.clone());
+        // The name may be long, and the request may wait for a while.
+        let name = user.map(|_| name);
         let is_correct = password::is_correct(password, hash).await?;
-        let Some(user) = user.filter(|_| is_correct) else {
+        let Some((user, name)) = user.zip(name).filter(|_| is_correct) else {
             let text = "etcdserver: authentication failed, invalid user ID or password";
             return Err(Status::invalid_argument(text));
         };
@@ -142,6 +154,7 @@ impl auth_server::Auth for AuthService {
         let password = if user.options.is_some_and(|options| options.no_password) {
             None
         } else {
+            refuse_hash(&user.password, &user.hashed_password)?;
             Some(password::hash(user.password).await?)
         };
         let change = self.change(&metadata, |access| {
@@ -158,7 +171,7 @@ impl auth_server::Auth for AuthService {
         let (access, caller) = self.read(request.metadata()).await?;
         let name = &request.get_ref().name;
         // Users may see their own roles.
-        if caller.name.as_ref() != Some(name) {
+        if caller.name() != Some(name) {
             caller.must_be_root()?;
         }
         let roles = access.roles_of(name)?.iter().cloned().collect();
@@ -193,7 +206,13 @@ impl auth_server::Auth for AuthService {
     ) -> Result<Response<AuthUserChangePasswordResponse>, Status> {
         self.auth.caller(request.metadata()).await?.must_be_root()?;
         let (metadata, _, user) = request.into_parts();
-        let password = password::hash(user.password).await?;
+        refuse_hash(&user.password, &user.hashed_password)?;
+        // As in etcd, nobody can log in after a change to an empty password.
+        let password = if user.password.is_empty() {
+            password::UNUSABLE.to_owned()
+        } else {
+            password::hash(user.password).await?
+        };
         let change = self.change(&metadata, |access| {
             access.set_password(&user.name, password.clone())
         });
@@ -238,10 +257,7 @@ impl auth_server::Auth for AuthService {
         let (access, caller) = self.read(request.metadata()).await?;
         let role = &request.get_ref().role;
         // Users may see what their own roles permit.
-        let own = caller
-            .name
-            .as_ref()
-            .and_then(|name| access.roles_of(name).ok());
+        let own = caller.name().and_then(|name| access.roles_of(name).ok());
         if !own.is_some_and(|roles| roles.contains(role)) {
             caller.must_be_root()?;
         }
@@ -299,6 +315,15 @@ impl auth_server::Auth for AuthService {
         let header = change.await?;
         Ok(Response::new(AuthRoleRevokePermissionResponse { header }))
     }
+}
+
+/// Refuses a request that has only a hash. etcd's hashes use bcrypt, which members cannot verify.
+fn refuse_hash(password: &str, hashed_password: &str) -> Result<(), Status> {
+    if password.is_empty() && !hashed_password.is_empty() {
+        let text = "etcdserver: hashedPassword is not supported; send the password instead";
+        return Err(Status::invalid_argument(text));
+    }
+    Ok(())
 }
 
 fn to_proto(permission: &Permission) -> authpb::Permission {

@@ -1,70 +1,80 @@
-//! Ends the streams that were opened without a token, as soon as authentication is enabled.
+//! Ends streams and waiting calls when their clients lose the permission for them.
 //!
-//! A stream may outlive its client's permissions, so checking the permissions only when the stream
-//! opens is not enough.
+//! Such a call may outlive its client's permissions, so checking the permissions only when the call
+//! begins is not enough.
 
 use std::future::pending;
 use std::pin::Pin;
+use std::sync::Arc;
 use std::task::{Context, Poll};
 
 use tokio_stream::Stream;
 use tonic::Status;
 
+use super::access::Access;
 use crate::member::Member;
-use crate::problem;
 
 /// The answers to a request.
 pub(super) type BoxStream<T> = Pin<Box<dyn Stream<Item = Result<T, Status>> + Send>>;
 
-/// Wraps `answers` in a stream that ends as soon as authentication is enabled. If `needs_token` is
-/// true, the request's token was already checked, and `answers` is returned unchanged. The caller
-/// must determine `needs_token` before it passes the request to the service, because authentication
-/// may be enabled while the service handles the request.
-pub(super) fn until_enabled<T: 'static>(
+/// Returns an error if a call must end under these users and roles.
+pub(super) type Condition = Arc<dyn Fn(Arc<Access>) -> Result<(), Status> + Send + Sync>;
+
+/// Wraps `answers` in a stream that ends with the first error of `condition`.
+pub(super) fn while_permitted<T: 'static>(
     answers: impl Stream<Item = Result<T, Status>> + Send + 'static,
-    needs_token: bool,
     member: Member,
+    condition: Condition,
 ) -> BoxStream<T> {
-    let answers = Box::pin(answers);
-    if needs_token {
-        return answers;
-    }
-    Box::pin(WithoutToken {
-        answers,
-        end: Some(Box::pin(enabled(member))),
+    Box::pin(WhilePermitted {
+        answers: Box::pin(answers),
+        end: Some(Box::pin(violated(member.clone(), Arc::clone(&condition)))),
+        member,
+        condition,
     })
 }
 
-/// Waits until authentication is enabled.
-async fn enabled(member: Member) {
+/// Waits until `condition` returns an error.
+pub(super) async fn violated(member: Member, condition: Condition) -> Status {
     let mut records = member.watch_records();
-    let is_stopped = records.wait_for(|_| member.needs_token()).await.is_err();
-    if is_stopped {
-        // The member has stopped, so the service itself ends the stream.
-        pending::<()>().await;
+    loop {
+        if let Err(status) = condition(member.access()) {
+            return status;
+        }
+        if records.changed().await.is_err() {
+            // The member has stopped, so the service itself ends the call.
+            return pending().await;
+        }
     }
 }
 
-/// A stream that began while clients needed no token.
-struct WithoutToken<T> {
+struct WhilePermitted<T> {
     answers: BoxStream<T>,
     /// Completes when the stream has to end. `None` if it has ended.
-    end: Option<Pin<Box<dyn Future<Output = ()> + Send>>>,
+    end: Option<Pin<Box<dyn Future<Output = Status> + Send>>>,
+    member: Member,
+    condition: Condition,
 }
 
-impl<T> Stream for WithoutToken<T> {
+impl<T> Stream for WhilePermitted<T> {
     type Item = Result<T, Status>;
 
-    fn poll_next(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Option<Self::Item>> {
-        let Some(end) = &mut self.end else {
+    fn poll_next(self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Option<Self::Item>> {
+        let this = self.get_mut();
+        let Some(end) = &mut this.end else {
             return Poll::Ready(None);
         };
-        // A member enables authentication before it makes any later change visible. So this check
-        // ends the stream before the client can see such a change.
-        if end.as_mut().poll(context).is_ready() {
-            self.end = None;
-            return Poll::Ready(Some(Err(problem::stream_needs_token())));
-        }
-        self.answers.as_mut().poll_next(context)
+        let status = match this.answers.as_mut().poll_next(context) {
+            // A member publishes permissions no later than keys. So a check after the answer was
+            // produced uses permissions that are at least as new as the answer.
+            Poll::Ready(Some(Ok(answer))) => match (this.condition)(this.member.access()) {
+                Ok(()) => return Poll::Ready(Some(Ok(answer))),
+                Err(status) => status,
+            },
+            Poll::Ready(other) => return Poll::Ready(other),
+            Poll::Pending => std::task::ready!(end.as_mut().poll(context)),
+        };
+        this.end = None;
+        Poll::Ready(Some(Err(status)))
     }
 }

@@ -40,6 +40,8 @@ use crate::proto::v3lockpb::lock_server::Lock as _;
 use crate::testing::member;
 use crate::watch::WatchService;
 
+mod in_progress;
+
 /// How long to wait for something that has to happen.
 const TIMEOUT: Duration = Duration::from_secs(20);
 
@@ -140,7 +142,6 @@ async fn a_guarded_service_answers_only_what_the_caller_may_ask() {
         Code::PermissionDenied
     );
 
-    // Unlike etcd 3.5, the guard also checks nested transactions.
     let run = |operation| TxnRequest {
         success: vec![RequestOp {
             request: Some(operation),

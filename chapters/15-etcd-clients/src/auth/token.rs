@@ -12,6 +12,7 @@ use hmac::{Hmac, KeyInit, Mac};
 use sha2::Sha256;
 
 use super::access::{Access, User};
+use super::caller::Login;
 
 /// How long a token is valid.
 const LIFETIME: Duration = Duration::from_secs(24 * 60 * 60);
@@ -24,8 +25,8 @@ pub(super) fn sign(access: &Access, name: &str, user: &User) -> String {
     format!("{content}.{}", hex(&signature))
 }
 
-/// Returns the user's name if the token is valid.
-pub(super) fn verify(access: &Access, token: &str) -> Option<String> {
+/// Returns the user if the token is valid.
+pub(super) fn verify(access: &Access, token: &str) -> Option<Login> {
     let (content, signed) = token.rsplit_once('.')?;
     // Compares in constant time.
     signature(access, content)
@@ -36,7 +37,7 @@ pub(super) fn verify(access: &Access, token: &str) -> Option<String> {
     let since: u64 = parts.next()?.parse().ok()?;
     let name = String::from_utf8(unhex(parts.next()?)?).ok()?;
     let user = access.user(&name).ok()?;
-    (now() < expiry && user.since == since).then_some(name)
+    (now() < expiry && user.since == since).then_some(Login { name, since })
 }
 
 fn signature(access: &Access, content: &str) -> Hmac<Sha256> {
@@ -84,7 +85,7 @@ mod tests {
         let sign = |access: &Access, name| sign(access, name, access.user(name).unwrap());
         let token = sign(&access, "jürgen.1");
         assert!(token.is_ascii());
-        assert_eq!(verify(&access, &token).as_deref(), Some("jürgen.1"));
+        assert_eq!(verify(&access, &token).unwrap().name, "jürgen.1");
 
         // No part of the token can be changed or omitted.
         let other = sign(&access, "other");

@@ -1,7 +1,9 @@
 //! Checks each watch before its request reaches the service.
 //!
-//! A watch stream may outlive its client's permissions, so checking the permissions only when the
-//! stream opens is not enough.
+//! As in etcd, a watch that was permitted continues when its user's permissions change. But a
+//! stream ends when authentication is enabled, because its watches were never checked.
+
+use std::sync::Arc;
 
 use bytes::{BufMut, Bytes, BytesMut};
 use http_body_util::StreamBody;
@@ -14,8 +16,9 @@ use tonic::metadata::MetadataMap;
 use tonic::{Request, Response, Status, Streaming, async_trait};
 use tonic_prost::ProstDecoder;
 
-use super::stream::{BoxStream, until_enabled};
-use super::{Auth, Guard, Use};
+use super::stream::{BoxStream, while_permitted};
+use super::{Access, Auth, Guard, Use};
+use crate::problem;
 use crate::proto::etcdserverpb::watch_request::RequestUnion;
 use crate::proto::etcdserverpb::watch_server::Watch;
 use crate::proto::etcdserverpb::{WatchCreateRequest, WatchRequest, WatchResponse};
@@ -32,7 +35,17 @@ impl<S: Watch> Watch for Guard<S> {
         &self,
         request: Request<Streaming<WatchRequest>>,
     ) -> Result<Response<Self::WatchStream>, Status> {
-        let needs_token = self.auth.member.needs_token();
+        if self.auth.may_be_outdated() {
+            // Refusing a watch would end it for good. After this error, the client tries again.
+            self.auth.member.catch_up().await?;
+        }
+        // Each time authentication is enabled, it gets a new key.
+        let key = |access: &Access| access.enabled.then_some(access.key);
+        let opened_with = key(&self.auth.member.access());
+        let condition = Arc::new(move |access: Arc<Access>| match key(&access) {
+            Some(key) if Some(key) != opened_with => Err(problem::stream_needs_token()),
+            _ => Ok(()),
+        });
         let (metadata, extensions, requests) = request.into_parts();
         let (refuse, refusals) = mpsc::channel(REFUSALS);
         let gate = Gate {
@@ -52,7 +65,7 @@ impl<S: Watch> Watch for Guard<S> {
         let answers = self.service.watch(request).await?;
         let refusals = ReceiverStream::new(refusals).map(Ok);
         let member = self.auth.member.clone();
-        Ok(answers.map(|answers| until_enabled(answers.merge(refusals), needs_token, member)))
+        Ok(answers.map(|answers| while_permitted(answers.merge(refusals), member, condition)))
     }
 }
 

@@ -45,6 +45,11 @@ impl Clocks {
         self.order.insert((end, id));
     }
 
+    /// The number of leases.
+    pub(crate) fn count(&self) -> usize {
+        self.leases.len()
+    }
+
     pub(crate) fn remove(&mut self, id: LeaseId) {
         if let Some(clock) = self.leases.remove(&id) {
             self.order.remove(&(clock.end, id));

@@ -12,6 +12,7 @@ mod tasks;
 mod tests;
 
 use std::hash::{BuildHasher, RandomState};
+use std::sync::Arc;
 use std::time::Instant;
 
 use ch14_key_value_store::api::{self, LeaseId};
@@ -20,6 +21,7 @@ use tokio_stream::StreamExt;
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Code, Request, Response, Status, Streaming, async_trait};
 
+use crate::auth;
 use crate::member::Member;
 use crate::problem;
 use crate::proto::etcdserverpb::lease_server::Lease;
@@ -174,14 +176,15 @@ pub fn keep_alive(
 ) -> KeepAlives {
     let (answers, answered) = mpsc::channel(MAX_RENEWALS);
     let renewals = member.renewals().clone();
+    let origin = Arc::new(auth::origin());
     tokio::spawn(async move {
         // Ends when the client sends no more requests, when it disconnects, or when the member
         // stops.
         while let Ok(answer) = answers.clone().reserve_owned().await
             && let Some(Ok(request)) = requests.next().await
         {
-            let id = request.id;
-            if renewals.send(Renewal { id, answer }).await.is_err() {
+            let (id, origin) = (request.id, Arc::clone(&origin));
+            if renewals.send(Renewal { id, origin, answer }).await.is_err() {
                 break;
             }
         }

@@ -105,6 +105,11 @@ impl Leases {
         self.clocks.clone()
     }
 
+    /// The number of leases.
+    pub(crate) fn count(&self) -> usize {
+        self.clocks.lock().count()
+    }
+
     /// Called after the store has granted or revoked a lease. `ttl` is `None` if it was revoked.
     pub(crate) fn changed(&mut self, store: &mut Store, id: LeaseId, ttl: Option<i64>) {
         // Withdraw any announcement for this id, so that a pending `End` command cannot end a later

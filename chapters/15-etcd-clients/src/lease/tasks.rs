@@ -1,6 +1,6 @@
 //! The tasks of a member that renew leases and end expired ones.
 
-use std::sync::Weak;
+use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
 
 use ch14_key_value_store::api::LeaseId;
@@ -9,6 +9,7 @@ use tokio::time::{MissedTickBehavior, interval, sleep};
 use tonic::Status;
 
 use super::{LeaseCommand, LeaseOutput, random_id};
+use crate::auth::{self, Origin};
 use crate::member::{Member, Shared};
 use crate::problem;
 
@@ -33,6 +34,7 @@ pub(crate) type Renewed = Result<(LeaseId, i64), Status>;
 /// reading cannot block others.
 pub(crate) struct Renewal {
     pub(crate) id: LeaseId,
+    pub(crate) origin: Arc<Origin>,
     pub(crate) answer: OwnedPermit<Renewed>,
 }
 
@@ -57,25 +59,36 @@ pub(crate) async fn renew(member: Weak<Shared>, mut renewals: Receiver<Renewal>)
         let Some(member) = member.upgrade().map(Member::from) else {
             return;
         };
-        let ids = batch.iter().map(|renewal| renewal.id).collect();
-        match member.lease(LeaseCommand::Renew(ids)).await {
-            Ok(LeaseOutput::Renewed(ttls)) => {
-                for (renewal, ttl) in batch.drain(..).zip(ttls) {
-                    renewal.answer.send(Ok((renewal.id, ttl)));
-                }
-            }
-            other => {
-                let status = other.map_or_else(
-                    // Return the same error as etcd does when the cluster is not available.
-                    |_| problem::no_leader(),
-                    |_| problem::unexpected_output(),
-                );
-                for renewal in batch.drain(..) {
-                    renewal.answer.send(Err(status.clone()));
-                }
-            }
+        let asked = batch.iter().map(|it| (Arc::clone(&it.origin), it.id));
+        let answers = renew_permitted(&member, asked.collect()).await;
+        let answers = answers.unwrap_or_else(|status| vec![Err(status); batch.len()]);
+        for (renewal, answer) in batch.drain(..).zip(answers) {
+            renewal.answer.send(answer);
         }
     }
+}
+
+/// Renews the leases whose clients have the permission. Returns an answer for each request.
+async fn renew_permitted(
+    member: &Member,
+    asked: Vec<(Arc<Origin>, LeaseId)>,
+) -> Result<Vec<Renewed>, Status> {
+    // Return the same error as etcd does when the cluster is not available.
+    let unavailable = |_| problem::no_leader();
+    let checked = auth::check_renewals(member, asked).await;
+    let checked = checked.map_err(unavailable)?;
+    let ids: Vec<LeaseId> = checked.iter().flatten().copied().collect();
+    let mut ttls = Vec::new().into_iter();
+    if !ids.is_empty() {
+        let output = member.lease(LeaseCommand::Renew(ids)).await;
+        if let LeaseOutput::Renewed(renewed) = output.map_err(unavailable)? {
+            ttls = renewed.into_iter();
+        }
+    }
+    let answer = |id: Result<LeaseId, Status>| {
+        Ok((id?, ttls.next().ok_or_else(problem::unexpected_output)?))
+    };
+    Ok(checked.into_iter().map(answer).collect())
 }
 
 /// Ends expired leases whenever this member is the leader. Runs until the last handle of the member

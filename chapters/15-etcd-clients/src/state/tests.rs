@@ -135,3 +135,48 @@ fn a_member_that_starts_from_a_snapshot_answers_like_the_others() {
         );
     }
 }
+
+#[test]
+fn the_size_of_all_records_is_limited_from_version_2_on() {
+    let large = |number: usize| Extra {
+        expected: Vec::new(),
+        changes: vec![(number.to_string(), Some(vec![0; MAX_RECORD - 8].into()))],
+    };
+    let mut state = State::new();
+    state.set_cluster_version(1);
+    let fitting = MAX_RECORDS_SIZE / MAX_RECORD;
+    for number in 0..=fitting {
+        assert_eq!(state.change(&large(number)), Changed::Yes);
+    }
+    state.set_cluster_version(2);
+    assert_eq!(state.change(&set("more", Some("1"))), Changed::TooLarge);
+    assert_eq!(state.change(&large(0)), Changed::Yes, "it does not grow");
+    assert_eq!(state.change(&set("0", None)), Changed::Yes);
+    assert_eq!(state.change(&large(0)), Changed::TooLarge);
+    assert_eq!(state.change(&set("more", Some("1"))), Changed::Yes);
+}
+
+#[test]
+fn the_number_of_leases_is_limited_from_version_2_on() {
+    let is_granted = |state: &mut State, id: usize| {
+        let grant = api::Command::Grant(id.try_into().expect("a small number"), 60);
+        matches!(state.apply(grant.into()), Output::Store(outcome) if outcome.result.is_ok())
+    };
+    let mut state = State::new();
+    state.set_cluster_version(2);
+    assert!((1..=MAX_LEASES).all(|id| is_granted(&mut state, id)));
+    assert!(!is_granted(&mut state, MAX_LEASES + 1));
+
+    // A member that starts from a snapshot decides in the same way.
+    state.end_batch().expect("memory does not fail");
+    let mut image = Vec::new();
+    let written = state.image().and_then(|write| write(&mut image));
+    written.expect("memory does not fail");
+    let mut state = State::restore(&mut &image[..]).expect("the image is valid");
+    state.set_cluster_version(2);
+    assert!(!is_granted(&mut state, MAX_LEASES + 1));
+    state.apply(api::Command::Revoke(1).into());
+    assert!(is_granted(&mut state, MAX_LEASES + 1));
+    state.set_cluster_version(1);
+    assert!(is_granted(&mut state, MAX_LEASES + 2));
+}

@@ -1,0 +1,196 @@
+//! The sender of a request, and what the sender may do.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use ch14_key_value_store::View;
+use ch14_key_value_store::api::{Command, Delete, Keys, LeaseId, Operation, Put, Txn};
+use serde::{Deserialize, Serialize};
+use tonic::Status;
+use tonic::metadata::MetadataMap;
+
+use super::access::{self, Access, Use};
+use super::grants::Grants;
+use super::token;
+use crate::problem;
+
+/// The metadata keys that may carry the token, as in etcd.
+const TOKEN: [&str; 2] = ["token", "authorization"];
+
+/// A user whose token was valid. Log entries contain this type, so it is a stored format.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub(crate) struct Login {
+    pub(super) name: String,
+    /// The user's [`since`](access::User::since) when the token was issued.
+    pub(super) since: u64,
+}
+
+/// The sender of a request. While authentication is disabled, every sender may do everything.
+#[derive(Clone, Debug)]
+pub struct Caller {
+    pub(super) access: Arc<Access>,
+    /// `None` without a token, or while authentication is disabled.
+    pub(super) login: Option<Login>,
+    is_root: bool,
+    grants: Grants,
+}
+
+impl Caller {
+    pub(super) fn new(access: Arc<Access>, metadata: &MetadataMap) -> Result<Self, Status> {
+        let token = TOKEN.iter().find_map(|name| metadata.get(*name));
+        let login = match token {
+            Some(token) if access.enabled => {
+                let token = token.to_str().unwrap_or_default();
+                let token = token.strip_prefix("Bearer ").unwrap_or(token);
+                Some(token::verify(&access, token).ok_or_else(invalid_token)?)
+            }
+            _ => None,
+        };
+        Caller::with(access, login)
+    }
+
+    /// Returns the caller that `login` is under `access`.
+    ///
+    /// # Errors
+    /// Fails if the user has been deleted, or has a new password.
+    pub(crate) fn with(access: Arc<Access>, login: Option<Login>) -> Result<Self, Status> {
+        let login = login.filter(|_| access.enabled);
+        let (is_root, grants) = match &login {
+            Some(Login { name, since }) => {
+                if !access.user(name).is_ok_and(|user| user.since == *since) {
+                    return Err(invalid_token());
+                }
+                (access.is_root(name), access.grants(name))
+            }
+            None => (!access.enabled, Grants::default()),
+        };
+        Ok(Caller {
+            access,
+            login,
+            is_root,
+            grants,
+        })
+    }
+
+    /// Returns the same sender under a later version of the users and roles.
+    pub(super) fn under(&self, access: Arc<Access>) -> Result<Self, Status> {
+        if access.enabled && !self.access.enabled {
+            return Err(problem::auth_changed());
+        }
+        Caller::with(access, self.login.clone())
+    }
+
+    pub(super) fn name(&self) -> Option<&str> {
+        self.login.as_ref().map(|login| login.name.as_str())
+    }
+
+    /// Whether the caller may do everything.
+    pub(crate) fn is_root(&self) -> bool {
+        self.is_root
+    }
+
+    /// Returns an error unless the caller has the permission `what` for all keys of a range. `end`
+    /// has the same meaning as in [`Keys`](ch14_key_value_store::api::Keys::end).
+    pub fn may(&self, what: Use, key: &[u8], end: &[u8]) -> Result<(), Status> {
+        self.check(|| self.grants.cover(what, key, end))
+    }
+
+    /// Returns an error unless the caller has the role `root`.
+    pub fn must_be_root(&self) -> Result<(), Status> {
+        self.check(|| false)
+    }
+
+    /// Returns an error unless the caller has logged in.
+    pub fn must_be_known(&self) -> Result<(), Status> {
+        self.check(|| true)
+    }
+
+    fn check(&self, is_permitted: impl FnOnce() -> bool) -> Result<(), Status> {
+        if self.is_root {
+            Ok(())
+        } else if self.login.is_none() {
+            Err(access::no_name())
+        } else if is_permitted() {
+            Ok(())
+        } else {
+            Err(denied())
+        }
+    }
+
+    /// Returns an error unless the caller has the permission `what` for all keys of a lease. Using
+    /// a lease can affect when these keys are deleted. The time grows with the number of keys.
+    pub(crate) fn may_use_lease(&self, what: Use, id: LeaseId, view: &View) -> Result<(), Status> {
+        if self.is_root {
+            return Ok(());
+        }
+        self.must_be_known()?;
+        let lease = view.lease(id).map_err(|error| problem::broken(&error))?;
+        let mut keys = lease.iter().flat_map(|lease| &lease.keys);
+        keys.try_for_each(|key| self.may(what, key, &[]))
+    }
+
+    /// Returns an error unless the caller may run `command` on the leases of `view`.
+    ///
+    /// Every member runs this check when it applies the command, so a change of these rules needs a
+    /// new cluster version.
+    pub(crate) fn may_apply(&self, command: &Command, view: &View) -> Result<(), Status> {
+        let mut leases = BTreeSet::new();
+        match command {
+            Command::Put(put) => self.may_put(put, &mut leases)?,
+            Command::Delete(delete) => self.may_delete(delete)?,
+            Command::Txn(txn) => self.may_run(txn, &mut leases)?,
+            Command::Compact(_) => self.must_be_root()?,
+            Command::Grant(..) => self.must_be_known()?,
+            Command::Revoke(id) => _ = leases.insert(*id),
+        }
+        let mut leases = leases.into_iter();
+        leases.try_for_each(|id| self.may_use_lease(Use::Write, id, view))
+    }
+
+    fn may_read(&self, keys: &Keys) -> Result<(), Status> {
+        self.may(Use::Read, &keys.key, &keys.end)
+    }
+
+    fn may_put(&self, put: &Put, leases: &mut BTreeSet<LeaseId>) -> Result<(), Status> {
+        self.may(Use::Write, &put.key, &[])?;
+        if put.prev_kv {
+            self.may(Use::Read, &put.key, &[])?;
+        }
+        if put.lease != 0 {
+            leases.insert(put.lease);
+        }
+        Ok(())
+    }
+
+    fn may_delete(&self, delete: &Delete) -> Result<(), Status> {
+        self.may(Use::Write, &delete.keys.key, &delete.keys.end)?;
+        if delete.prev_kv {
+            self.may_read(&delete.keys)?;
+        }
+        Ok(())
+    }
+
+    fn may_run(&self, txn: &Txn, leases: &mut BTreeSet<LeaseId>) -> Result<(), Status> {
+        for compare in &txn.compare {
+            self.may_read(&compare.keys)?;
+        }
+        for operation in txn.success.iter().chain(&txn.failure) {
+            match operation {
+                Operation::Range(range) => self.may_read(&range.keys)?,
+                Operation::Put(put) => self.may_put(put, leases)?,
+                Operation::Delete(delete) => self.may_delete(delete)?,
+                Operation::Txn(txn) => self.may_run(txn, leases)?,
+            }
+        }
+        Ok(())
+    }
+}
+
+/// None of the user's roles permits the request.
+pub(crate) fn denied() -> Status {
+    Status::permission_denied("etcdserver: permission denied")
+}
+
+fn invalid_token() -> Status {
+    Status::unauthenticated("etcdserver: invalid auth token")
+}

@@ -1,0 +1,51 @@
+//! A command together with the user who sent it, from cluster version 2 on.
+//!
+//! [`Command`] is public and cannot get another variant. So such a command travels as an [`Extra`]
+//! that sets the single record [`NAME`]. No real record can have this name. The value is the
+//! [`Checked`] in `bincode`'s legacy format, which the log uses for all commands.
+
+use bincode::config::legacy;
+use ch14_key_value_store::api;
+use serde::{Deserialize, Serialize};
+
+use super::{Command, Extra};
+use crate::auth::Login;
+
+/// The first cluster version that understands these commands.
+pub(crate) const SINCE_VERSION: u32 = 2;
+
+const NAME: &str = "\0checked";
+
+/// Limits what a wrong length can allocate, in bytes. Log entries are smaller.
+const MAX_SIZE: usize = 16 << 20;
+
+/// A command that has an effect only if its user has the permission when the command is applied.
+#[derive(Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Checked {
+    pub(crate) user: Login,
+    pub(crate) command: api::Command,
+}
+
+impl Checked {
+    /// Returns the command for the log, or `None` if it cannot be serialized.
+    pub(crate) fn encode(&self) -> Option<Command> {
+        let value = bincode::serde::encode_to_vec(self, legacy()).ok()?;
+        Some(Command::Extra(Extra {
+            expected: Vec::new(),
+            changes: vec![(NAME.to_owned(), Some(value.into()))],
+        }))
+    }
+
+    /// Returns `None` if `change` is not an encoded `Checked`.
+    pub(super) fn decode(change: &Extra) -> Option<Self> {
+        let [(name, Some(value))] = &change.changes[..] else {
+            return None;
+        };
+        if name != NAME || !change.expected.is_empty() {
+            return None;
+        }
+        let format = legacy().with_limit::<MAX_SIZE>();
+        let (checked, used) = bincode::serde::decode_from_slice(value, format).ok()?;
+        (used == value.len()).then_some(checked)
+    }
+}
