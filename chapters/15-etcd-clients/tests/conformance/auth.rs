@@ -21,13 +21,13 @@ use tonic::service::interceptor::InterceptedService;
 use tonic::transport::Channel;
 use tonic::{Code, Request, Status};
 
-use crate::support::{Api, alone_then, refused};
+use crate::support::{Api, alone_then, is_own_server, refused};
 
 const DENIED: &str = "etcdserver: permission denied";
 
 /// Adds a token to each request.
 #[derive(Clone, Debug)]
-struct Token(AsciiMetadataValue);
+pub(crate) struct Token(AsciiMetadataValue);
 
 impl Interceptor for Token {
     fn call(&mut self, mut request: Request<()>) -> Result<Request<()>, Status> {
@@ -37,15 +37,19 @@ impl Interceptor for Token {
 }
 
 impl Token {
-    fn new(token: &str) -> Self {
+    pub(crate) fn new(token: &str) -> Self {
         Token(token.parse().unwrap())
     }
 
     /// Wraps `message` in a request that carries this token.
-    fn with<T>(&self, message: T) -> Request<T> {
+    pub(crate) fn with<T>(&self, message: T) -> Request<T> {
         let mut request = Request::new(message);
         request.metadata_mut().insert("token", self.0.clone());
         request
+    }
+
+    pub(crate) fn text(&self) -> &str {
+        self.0.to_str().unwrap()
     }
 
     fn auth(&self, api: &Api) -> AuthClient<InterceptedService<Channel, Token>> {
@@ -53,7 +57,7 @@ impl Token {
     }
 }
 
-async fn log_in(api: &Api, name: &str, password: &str) -> Result<Token, Status> {
+pub(crate) async fn log_in(api: &Api, name: &str, password: &str) -> Result<Token, Status> {
     let request = AuthenticateRequest {
         name: name.into(),
         password: password.into(),
@@ -62,7 +66,7 @@ async fn log_in(api: &Api, name: &str, password: &str) -> Result<Token, Status> 
     Ok(Token::new(&response.into_inner().token))
 }
 
-fn user(name: &str, password: &str) -> AuthUserAddRequest {
+pub(crate) fn user(name: &str, password: &str) -> AuthUserAddRequest {
     AuthUserAddRequest {
         name: name.into(),
         password: password.into(),
@@ -70,7 +74,7 @@ fn user(name: &str, password: &str) -> AuthUserAddRequest {
     }
 }
 
-fn grant_role(user: &str, role: &str) -> AuthUserGrantRoleRequest {
+pub(crate) fn grant_role(user: &str, role: &str) -> AuthUserGrantRoleRequest {
     AuthUserGrantRoleRequest {
         user: user.into(),
         role: role.into(),
@@ -89,7 +93,7 @@ fn permission(api: &Api, kind: Type, from: &str, to: &str) -> Permission {
     }
 }
 
-fn grant(role: &str, perm: Permission) -> AuthRoleGrantPermissionRequest {
+pub(crate) fn grant(role: &str, perm: Permission) -> AuthRoleGrantPermissionRequest {
     AuthRoleGrantPermissionRequest {
         name: role.into(),
         perm: Some(perm),
@@ -132,7 +136,7 @@ async fn clean_up(api: Api) {
     }
 }
 
-fn alone(test: impl AsyncFnOnce(Api)) {
+pub(crate) fn alone(test: impl AsyncFnOnce(Api)) {
     alone_then(test, clean_up);
 }
 
@@ -639,6 +643,49 @@ fn a_user_without_a_password_cannot_log_in() {
         enable(&api).await;
         for password in ["", "password"] {
             log_in(&api, "certificate", password).await.unwrap_err();
+        }
+    });
+}
+
+#[test]
+fn a_change_without_a_plain_password_does_not_let_the_empty_one_in() {
+    alone(async |api| {
+        if api.is_etcd_3_4().await {
+            // `hashedPassword` was new in etcd 3.5.
+            return;
+        }
+        let (root, _) = enable(&api).await;
+        let change = |hashed: &str| AuthUserChangePasswordRequest {
+            name: "reader".into(),
+            password: String::new(),
+            hashed_password: hashed.into(),
+        };
+        let hashed = root
+            .auth(&api)
+            .user_change_password(change("aGFzaA=="))
+            .await;
+        if is_own_server() {
+            // etcd stores the hash. This server cannot verify etcd's kind of hash.
+            let text = "etcdserver: hashedPassword is not supported; send the password instead";
+            refused(hashed, Code::InvalidArgument, text);
+            log_in(&api, "reader", "password").await.unwrap();
+            let add = AuthUserAddRequest {
+                hashed_password: "aGFzaA==".into(),
+                ..user("new", "")
+            };
+            refused(
+                root.auth(&api).user_add(add).await,
+                Code::InvalidArgument,
+                text,
+            );
+        }
+        log_in(&api, "reader", "").await.unwrap_err();
+        root.auth(&api)
+            .user_change_password(change(""))
+            .await
+            .unwrap();
+        for password in ["", "password"] {
+            log_in(&api, "reader", password).await.unwrap_err();
         }
     });
 }

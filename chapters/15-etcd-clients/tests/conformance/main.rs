@@ -17,6 +17,7 @@ mod elections;
 mod leases;
 mod locks;
 mod maintenance;
+mod permissions;
 mod puts;
 mod ranges;
 mod support;

@@ -60,7 +60,7 @@ fn block_on(test: impl Future<Output = ()>) {
 }
 
 /// The URL of the server. Starts this chapter's server unless `ETCD_ENDPOINT` names another.
-fn endpoint() -> String {
+pub(crate) fn endpoint() -> String {
     static OWN: LazyLock<String> = LazyLock::new(|| {
         let (started, address) = std::sync::mpsc::channel();
         // The server runs until the process ends.
@@ -230,8 +230,15 @@ impl Api {
     /// Whether the server is etcd 3.4, which Debian 12 ships. A few of its answers differ from
     /// those of later versions.
     pub(crate) async fn is_etcd_3_4(&self) -> bool {
+        self.version().await[..2] == [3, 4]
+    }
+
+    /// The version of etcd that the server reports.
+    pub(crate) async fn version(&self) -> [u32; 3] {
         let status = self.maintenance().status(StatusRequest {}).await;
-        status.unwrap().into_inner().version.starts_with("3.4.")
+        let version = status.unwrap().into_inner().version;
+        let mut numbers = version.split(['.', '-']).map(|part| part.parse().unwrap());
+        [(); 3].map(|()| numbers.next().unwrap())
     }
 
     /// The store's current revision.
