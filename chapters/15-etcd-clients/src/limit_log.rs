@@ -15,12 +15,16 @@ const QUIET: Duration = Duration::from_secs(60);
 
 /// The limits whose counters are published while they are still 0. Prometheus does not see an
 /// increase in the first sample of a counter.
-const PUBLISHED: [&str; 7] = [
+const PUBLISHED: [&str; 11] = [
     "connections",
+    "leases",
+    "logins",
     "open_files",
     "peer_handshakes",
+    "records",
     "request_bytes",
     "streams",
+    "users",
     "watch_backlog",
     "watches",
 ];
