@@ -19,6 +19,7 @@ use tokio::time::{Instant, sleep, timeout};
 use tonic::Status;
 
 use super::records::{self, HASH, ROUND};
+use super::space::ALARMED;
 use super::{Options, blocking};
 use crate::lease::random_id;
 use crate::member::{Member, Shared};
@@ -248,11 +249,12 @@ async fn begin(member: &Member) -> Result<(), Status> {
     // Read the records first: every member in them has joined by the time of the status.
     let records = member.records();
     let status = member.node().status().await.ok_or_else(problem::stopped)?;
-    let has_left = |name: &&String| {
-        records::member_of(name).is_some_and(|id| !status.members.contains_key(&id))
-    };
-    let former = records.keys().filter(has_left);
-    let mut changes: Vec<_> = former.map(|name| (name.clone(), None)).collect();
+    let has_left = |id: u64| !status.members.contains_key(&id);
+    // A record that explains an alarm stays until the leader has ended the alarm.
+    let former = records.iter().filter(|(name, value)| {
+        records::member_of(name).is_some_and(has_left) && value[..] != *ALARMED
+    });
+    let mut changes: Vec<_> = former.map(|(name, _)| (name.clone(), None)).collect();
     let round = Bytes::copy_from_slice(&random_id().to_le_bytes());
     changes.push((ROUND.to_owned(), Some(round)));
     records::set(member, changes).await

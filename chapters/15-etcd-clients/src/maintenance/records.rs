@@ -1,6 +1,6 @@
 //! The records through which members tell each other about their condition.
 //!
-//! A record about a member is named by a prefix and the member's id, and only that member sets it.
+//! A record about a member is named by a prefix and the member's id.
 //! Releases that do not know these records store them like any other.
 
 use bytes::Bytes;

@@ -43,7 +43,7 @@ const IDLE: Duration = Duration::from_millis(250);
 
 /// The values of a member's [`DISK`] record: before and after it has raised the alarm.
 const SHORT: &[u8] = b"short";
-const ALARMED: &[u8] = b"alarmed";
+pub(super) const ALARMED: &[u8] = b"alarmed";
 
 /// A measurement, in bytes.
 #[derive(Clone, Copy, Debug)]
@@ -214,6 +214,9 @@ async fn check(
     }
     is_over.store(exceeded.is_some(), Ordering::Relaxed);
 
+    if member.is_leader() {
+        clear_for_absent(member, &records).await?;
+    }
     let name = records::name(DISK, member.id());
     let set = async |value: Option<&'static [u8]>| {
         records::set(member, [(name.clone(), value.map(Bytes::from_static))]).await
@@ -278,6 +281,24 @@ async fn check_default(member: &Member, size: u64, version: u32) -> Result<(), S
             "the store is too large for the default quota of 2 GiB, so this cluster's default is \
              now {new} bytes. Choose a quota with --quota-backend-bytes"
         );
+    }
+    Ok(())
+}
+
+/// Ends the alarms that stopped or removed members have raised for their disks, once the cluster
+/// can go on without them.
+async fn clear_for_absent(member: &Member, records: &Records) -> Result<(), Status> {
+    for mut alarm in alarm::alarms(records) {
+        let name = records::name(DISK, alarm.member_id);
+        if records.get(&name).is_none_or(|value| value != ALARMED) {
+            continue;
+        }
+        let status = member.node().status().await.ok_or_else(problem::stopped)?;
+        if !status.reachable.contains(&alarm.member_id) && has_majority_with_room(member).await? {
+            alarm.set_alarm(AlarmType::Nospace);
+            alarm::clear(member, alarm).await?;
+            records::set(member, [(name, Some(Bytes::from_static(SHORT)))]).await?;
+        }
     }
     Ok(())
 }

@@ -3,6 +3,7 @@
 use std::fs;
 use std::io::{Seek, SeekFrom, Write};
 use std::path::Path;
+use std::time::Duration;
 
 use ch14_key_value_store::{Store, api};
 use ch15_etcd_clients::proto::etcdserverpb::alarm_request::AlarmAction;
@@ -226,7 +227,9 @@ async fn a_fault_ends_the_watches_of_a_member() {
     let open = until("a watch", async || watch().await.ok()).await;
     a.spawn();
     b.spawn();
-    let ended = open.into_inner().message().await.unwrap_err();
+    let mut open = open.into_inner();
+    let ended = tokio::time::timeout(Duration::from_secs(60), open.message()).await;
+    let ended = ended.expect("the watch ends").unwrap_err();
     assert!(ended.message().contains("corrupt member"), "{ended}");
     assert_eq!(watch().await.unwrap_err().code(), Code::Unavailable);
 }

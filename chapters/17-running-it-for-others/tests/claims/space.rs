@@ -188,7 +188,7 @@ async fn one_nearly_full_disk_of_three_does_not_stop_writes() {
     members[1].options += " --data-dir b/data";
     members[2].options += " --data-dir c/data";
     start_all(&mut members).await;
-    let [a, b, c] = &members;
+    let [a, b, c] = &mut members;
     third.leave_free(4 * MIB);
     c.logged("the disk is nearly full").await;
     a.put("a", "b").await;
@@ -196,7 +196,10 @@ async fn one_nearly_full_disk_of_three_does_not_stop_writes() {
 
     second.leave_free(4 * MIB);
     b.logged("raised the NOSPACE alarm").await;
-    assert!(alarms(a).await.contains(&AlarmType::Nospace));
+    c.logged("raised the NOSPACE alarm").await;
+    assert_eq!(alarms(a).await, [AlarmType::Nospace; 2]);
+    // The alarm of a member that has stopped ends too.
+    c.kill();
     second.release();
     until_writable(a).await;
 }
