@@ -1,6 +1,8 @@
 //! The operator's actions. Where a member refuses to run, the operator follows the manual.
+#![allow(clippy::enum_glob_use)] // It keeps the lists of actions readable.
 
-use std::fs;
+mod backups;
+
 use std::path::PathBuf;
 use std::process::Command;
 use std::time::{Duration, Instant};
@@ -80,8 +82,11 @@ const OPTIONS: [&str; 6] = [
     "--snapshot-count 100 --initial-cluster-state existing",
     "--snapshot-count 30 --auto-compaction-retention 2s",
     "--election-timeout 1500",
-    "--initial-cluster-token another",
+    "--snapshot-count 300 --quota-backend-bytes 150000000",
 ];
+
+/// Makes automatic repair quick.
+const GOSSIP: &str = "--gossip-period 300ms --replace-after 2s --remove-after 5s";
 
 /// Three hosts, and the operator's notes.
 pub(crate) struct Operator {
@@ -127,7 +132,7 @@ impl Operator {
             host.member.program = self.previous.clone().unwrap_or(PROGRAM.into());
         }
         self.note("Start");
-        self.repair().await;
+        self.create_cluster().await;
         let mut order = [0, 1, 2];
         order.shuffle(&mut self.random);
         self.perform(Action::BackUp, order[0]).await;
@@ -249,13 +254,45 @@ impl Operator {
         self.impaired = Some(at);
     }
 
-    fn list(&self) -> String {
-        self.hosts.each_ref().map(Host::listing).join(",")
+    fn uses_gossip(&self) -> bool {
+        self.seed.is_multiple_of(2)
+    }
+
+    fn addresses(&self) -> String {
+        self.hosts
+            .each_ref()
+            .map(|host| &*host.member.peer)
+            .join(",")
+    }
+
+    /// The options with which the members find each other.
+    fn peers(&self) -> String {
+        if self.uses_gossip() {
+            return format!("--discover {} {GOSSIP}", self.addresses());
+        }
+        let entry = |host: &Host| format!("{}=http://{}", host.name, host.member.peer);
+        format!(
+            "--initial-cluster {}",
+            self.hosts.each_ref().map(entry).join(",")
+        )
+    }
+
+    /// Starts the first cluster.
+    async fn create_cluster(&mut self) {
+        self.restart_healthy().await;
+        if self.uses_gossip() {
+            for host in &self.hosts {
+                host.member.logged("no cluster found yet").await;
+            }
+            let mut init = Command::new(&self.hosts[0].member.program);
+            output(init.args(["init", "--discover", &self.addresses()])).unwrap();
+        }
+        self.repair().await;
     }
 
     async fn start(&mut self, at: usize) {
-        let list = self.list();
-        self.hosts[at].start(&list).await;
+        let peers = self.peers();
+        self.hosts[at].start(&peers).await;
     }
 
     async fn kill_all(&mut self) {
@@ -291,19 +328,19 @@ impl Operator {
         self.restart_healthy().await;
         // A member whose disk was full may have been about to stop.
         let mut may_stop = full;
-        let list = self.list();
+        let peers = self.peers();
         until("three voters without an alarm", async || {
             for (host, may_stop) in self.hosts.iter_mut().zip(&mut may_stop) {
                 if !host.is_running() {
                     assert!(std::mem::take(may_stop), "{} has stopped", host.label);
-                    host.start(&list).await;
+                    host.start(&peers).await;
                 }
             }
-            let mut peers = self
+            let mut urls = self
                 .hosts
                 .each_ref()
                 .map(|host| format!("http://{}", host.member.peer));
-            peers.sort();
+            urls.sort();
             for host in &self.hosts {
                 let tolerance = host.member.metric("raft_kv_failure_tolerance").await;
                 tolerance.filter(|tolerance| *tolerance > 0.5)?;
@@ -318,7 +355,7 @@ impl Operator {
                 .map(|member| member.peer_ur_ls.concat())
                 .collect();
             listed.sort();
-            (listed == peers && members.iter().all(|member| !member.is_learner)).then_some(())
+            (listed == urls && members.iter().all(|member| !member.is_learner)).then_some(())
         })
         .await;
         self.check().await;
@@ -369,10 +406,9 @@ impl Operator {
         self.start(at).await;
         self.check().await;
 
-        let list = self
-            .list()
-            .replace(&self.hosts[at].listing(), &clone.listing());
-        clone.start(&list).await;
+        let (original, copy) = (&self.hosts[at].member.peer, &clone.member.peer);
+        let peers = self.peers().replace(original, copy);
+        clone.start(&peers).await;
         assert!(
             !clone.serves_unless_stopped().await,
             "a copy serves next to the original"
@@ -424,73 +460,6 @@ impl Operator {
             }
             self.compact(at).await;
         }
-    }
-
-    async fn back_up(&mut self, at: usize) {
-        let (writes, client) = (self.ledger.writes(), self.hosts[at].client());
-        // As in etcd, a backup has only what its member has applied.
-        until("a read", async || client.list("none", 0).await.ok()).await;
-        let file = format!("backup-{}", self.backups.len());
-        fs::write(self.sandbox.path(&file), client.back_up().await.unwrap()).unwrap();
-        self.sandbox.run(&format!("verify {file}")).unwrap();
-        self.backups.push((file, writes));
-    }
-
-    /// Stops and wipes all members, and restores one of the backups on these hosts.
-    async fn restore(&mut self, hosts: &[usize]) {
-        for host in &mut self.hosts {
-            host.disk.release();
-            host.wipe().await;
-        }
-        self.impaired = None;
-        let (file, writes) = self.backups.choose(&mut self.random).unwrap().clone();
-        self.note(&format!("    from {file}"));
-        // The keys keep their revisions, so later checks also cover a backup's old keys.
-        self.ledger.restore(writes);
-        for at in hosts {
-            let command = format!("restore {file} --data-dir {}", self.hosts[*at].data_dir());
-            self.sandbox.run(&command).unwrap();
-        }
-    }
-
-    async fn restore_on_one(&mut self, at: usize) {
-        self.restore(&[at]).await;
-        self.start(at).await;
-        self.hosts[at].check().await;
-        self.repair().await;
-    }
-
-    /// Follows etcd's procedure, which is wrong here, and then the advice of the refusals.
-    async fn restore_on_all(&mut self, first: usize) {
-        self.restore(&[0, 1, 2]).await;
-        let is_staggered = self.random.random_bool(0.5);
-        self.note(&format!("    one after another: {is_staggered}"));
-        for at in (0..3).map(|next| (first + next) % 3) {
-            self.start(at).await;
-            if is_staggered {
-                self.hosts[at].serves_unless_stopped().await;
-            }
-        }
-        for host in &mut self.hosts {
-            host.serves_unless_stopped().await;
-        }
-        self.kill_all().await;
-        self.ledger.assert_one_cluster();
-
-        let writable = self.ledger.first_writable();
-        let kept = self
-            .hosts
-            .iter()
-            .position(|host| Some(&host.label) == writable.as_ref());
-        let kept = kept.unwrap_or(first);
-        self.note(&format!("    keeping {}", self.hosts[kept].name));
-        for at in (0..3).filter(|at| *at != kept) {
-            self.hosts[at].wipe().await;
-        }
-        let _ = fs::remove_file(self.hosts[kept].directory.join("other-cluster.txt"));
-        self.start(kept).await;
-        self.hosts[kept].check().await;
-        self.repair().await;
     }
 }
 

@@ -58,20 +58,15 @@ impl Host {
         format!("{}/data", disk.display())
     }
 
-    /// The host's entry in `--initial-cluster`.
-    pub(crate) fn listing(&self) -> String {
-        format!("{}=http://{}", self.name, self.member.peer)
-    }
-
-    /// Starts the process with this `--initial-cluster`, unless it is running.
-    pub(crate) async fn start(&mut self, list: &str) {
+    /// Starts the process with these options for finding its peers, unless it is running.
+    pub(crate) async fn start(&mut self, peers: &str) {
         if self.is_running() {
             return;
         }
         self.kill().await;
         self.member.options = format!(
             "--name {} --data-dir {} --listen-client-urls {} --listen-peer-urls {} \
-             --initial-cluster {list} {}",
+             {peers} {}",
             self.name,
             self.data_dir(),
             self.member.client,

@@ -7,7 +7,8 @@
 //! 3. A healthy majority serves.
 //!
 //! A round starts a new cluster, upgrades it, and performs every action at least once. Its seed
-//! determines the actions, but not the timing of the processes.
+//! determines the actions, but not the timing of the processes. With an odd seed the members use
+//! `--initial-cluster`, and with an even one `--discover`.
 //!
 //! | variable | meaning |
 //! |---|---|
