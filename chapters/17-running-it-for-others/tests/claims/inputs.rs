@@ -154,6 +154,30 @@ fn pem_files_are_read_however_they_were_saved_and_concatenated() {
     pems.sandbox.run("certs other").unwrap();
 }
 
+#[tokio::test]
+async fn the_list_of_peers_and_the_gossip_key_are_read_however_they_were_saved() {
+    let sandbox = Sandbox::new();
+    let key = "c2VjcmV0c2VjcmV0c2VjcmV0c2VjcmV0c2VjcmV0c2U=\n";
+    fs::write(sandbox.path("key"), key).unwrap();
+    let mut first = sandbox.plain("a", "--gossip-key-file key");
+    first.options += &format!(" --discover {}", first.peer);
+    first.spawn();
+    first.logged("no cluster found yet").await;
+    let init = format!("init --discover {} --gossip-key-file key", first.peer);
+    sandbox.run(&init).unwrap();
+    first.logged("serving clients").await;
+    let list = saved_forms(&format!("{}\n", first.peer));
+    // The last form has text that only a PEM file may contain.
+    for (list, key) in list.iter().zip(saved_forms(key)).take(6) {
+        fs::write(sandbox.path("saved-list"), list).unwrap();
+        fs::write(sandbox.path("saved-key"), key).unwrap();
+        // To refuse, `init` must have found the member and decrypted its answer.
+        let init = "init --discover file:saved-list --gossip-key-file saved-key";
+        let (Ok(said) | Err(said)) = sandbox.run(init);
+        assert!(said.contains("already"), "{said}");
+    }
+}
+
 #[test]
 fn unusable_pem_files_are_refused_with_their_cause() {
     let pems = Pems::new();
