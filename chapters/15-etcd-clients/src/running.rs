@@ -39,12 +39,11 @@ impl Drop for Background {
     }
 }
 
-/// Creates the runtime that serves clients and the other members. The disk and the state machine
-/// have threads of their own. If there are more threads than processors, the threads preempt each
-/// other, and each request costs more CPU time. So this runtime has half as many threads as there
-/// are processors, but at least two. A second thread is needed because the first may be busy with a
-/// large answer when a message from another member arrives. The environment variable
-/// `TOKIO_WORKER_THREADS` overrides this number.
+/// Creates the runtime that serves clients. The [node](crate::node_runtime), the disk and the state
+/// machine have threads of their own. If there are more threads than processors, the threads preempt
+/// each other, and each request costs more CPU time. So this runtime has half as many threads as
+/// there are processors, but at least two, because one may be busy with a large answer. The
+/// environment variable `TOKIO_WORKER_THREADS` overrides this number.
 pub fn runtime() -> io::Result<Runtime> {
     let mut runtime = runtime::Builder::new_multi_thread();
     if std::env::var_os("TOKIO_WORKER_THREADS").is_none() {

@@ -47,10 +47,10 @@ impl Socket {
         if let (true, IpAddr::V4(ip)) = (self.is_ipv6, to.ip()) {
             to.set_ip(ip.to_ipv6_mapped().into());
         }
-        if let Some(datagram) = self.wire.encode(packet)
-            && let Err(error) = self.udp.send_to(&datagram, to).await
-        {
-            tracing::debug!("cannot send gossip to {to}: {error}");
+        for datagram in self.wire.encode(packet).unwrap_or_default() {
+            if let Err(error) = self.udp.send_to(&datagram, to).await {
+                tracing::debug!("cannot send gossip to {to}: {error}");
+            }
         }
     }
 
@@ -59,7 +59,7 @@ impl Socket {
         let mut buffer = vec![0; MAX_DATAGRAM];
         loop {
             match self.udp.recv_from(&mut buffer).await {
-                Ok((size, mut from)) => match self.wire.decode(&mut buffer[..size]) {
+                Ok((size, mut from)) => match self.wire.decode(&buffer[..size]) {
                     Ok(packet) => {
                         from.set_ip(from.ip().to_canonical());
                         return (from, packet);

@@ -7,6 +7,7 @@ use std::str::FromStr;
 use std::time::Duration;
 
 use ch15_etcd_clients::client::host_and_port;
+use raft_node::text;
 use tokio::net::lookup_host;
 use tokio::task::{JoinSet, spawn_blocking};
 use tokio::time::timeout;
@@ -94,21 +95,16 @@ pub(crate) async fn hosts(
 async fn read_hosts(path: PathBuf) -> Result<Vec<String>, String> {
     let reading = spawn_blocking(move || {
         let bytes = read_small_file(&path)?;
-        parse_hosts(&String::from_utf8_lossy(&bytes))
-            .map_err(|why| format!("{}, {why}", path.display()))
+        parse_hosts(&text::decode(&bytes)).map_err(|why| format!("{}, {why}", path.display()))
     });
     reading.await.map_err(|error| error.to_string())?
 }
 
-fn parse_hosts(text: &str) -> Result<Vec<String>, String> {
-    let lines = text
-        .lines()
-        .map(|line| line.split('#').next().unwrap_or_default().trim());
-    lines
-        .zip(1..)
-        .filter(|(line, _)| !line.is_empty())
-        .map(|(line, number)| host_and_port(line).map_err(|why| format!("line {number}: {why}")))
-        .collect()
+fn parse_hosts(file: &str) -> Result<Vec<String>, String> {
+    let hosts = text::entries(file).map(|line| {
+        host_and_port(line.text).map_err(|why| format!("{}: {why}", line.expected("an address")))
+    });
+    hosts.collect()
 }
 
 /// Looks up `HOST:PORT`, and returns at least one address. If the name has both IPv4 and IPv6
@@ -139,7 +135,7 @@ mod tests {
     #[test]
     fn an_invalid_line_is_reported_with_its_number() {
         let why = parse_hosts("a:1\n\nb\n").expect_err("b has no port");
-        assert!(why.starts_with("line 3:"), "{why}");
+        assert!(why.starts_with("line 3:") && why.contains("`b`"), "{why}");
     }
 
     proptest! {

@@ -9,10 +9,13 @@
 //! a new key for each packet from the shared key and the random salt. So no derived key is used
 //! twice, and the nodes need not coordinate their nonces.
 
+mod key;
+
 use std::fs::File;
 use std::hash::{BuildHasher, RandomState};
 use std::io::Read;
 use std::path::Path;
+use std::sync::Arc;
 
 use ring::aead::{Aad, CHACHA20_POLY1305, LessSafeKey, Nonce};
 use ring::hkdf::{HKDF_SHA256, Prk, Salt};
@@ -77,7 +80,13 @@ pub(crate) enum Answer {
 
 /// Encodes and decodes packets. If there is a key, the packets are encrypted.
 #[derive(Clone)]
-pub(crate) struct Wire(Option<Prk>);
+pub(crate) struct Wire(Option<Arc<Keys>>);
+
+/// The keys that are derived from [`key::Secrets`].
+struct Keys {
+    sent: Vec<Prk>,
+    accepted: Vec<Prk>,
+}
 
 impl Wire {
     pub(crate) fn load(key_file: Option<&Path>) -> Result<Self, String> {
@@ -95,30 +104,34 @@ impl Wire {
     }
 
     fn with_key(secret: &[u8]) -> Self {
-        Wire(Some(Salt::new(HKDF_SHA256, b"gossip 1").extract(secret)))
+        let secrets = key::Secrets::of(secret);
+        let salt = Salt::new(HKDF_SHA256, b"gossip 1");
+        let extract = |all: Vec<Vec<u8>>| all.iter().map(|it| salt.extract(it)).collect();
+        Wire(Some(Arc::new(Keys {
+            sent: extract(secrets.sent),
+            accepted: extract(secrets.accepted),
+        })))
     }
 
-    /// Returns `None` if the operating system provides no random numbers.
-    pub(crate) fn encode(&self, packet: &Packet) -> Option<Vec<u8>> {
+    /// Returns the datagrams for a packet: one, unless the key file has an unusual form. Returns
+    /// `None` if the operating system provides no random numbers.
+    pub(crate) fn encode(&self, packet: &Packet) -> Option<Vec<Vec<u8>>> {
         let mut body = postcard::to_allocvec(packet).ok()?;
         if matches!(packet, Packet::Question(..)) {
             body.resize(QUESTION, 0);
         }
-        let Some(shared) = &self.0 else {
-            return Some([&[PLAIN], &body[..]].concat());
+        let Some(keys) = &self.0 else {
+            return Some(vec![[&[PLAIN], &body[..]].concat()]);
         };
-        let mut salt = [0; SALT];
-        SystemRandom::new().fill(&mut salt).ok()?;
-        let (key, nonce) = derive(shared, &salt)?;
-        key.seal_in_place_append_tag(nonce, Aad::empty(), &mut body)
-            .ok()?;
-        Some([&[ENCRYPTED], &salt[..], &body].concat())
+        let sent = keys.sent.iter();
+        sent.map(|shared| encrypt(shared, body.clone())).collect()
     }
 
-    pub(crate) fn decode(&self, datagram: &mut [u8]) -> Result<Packet, &'static str> {
+    pub(crate) fn decode(&self, datagram: &[u8]) -> Result<Packet, &'static str> {
         let body = match (datagram, &self.0) {
-            ([PLAIN, body @ ..], None) => body,
-            ([ENCRYPTED, sealed @ ..], Some(shared)) => decrypt(shared, sealed)
+            ([PLAIN, body @ ..], None) => body.to_vec(),
+            ([ENCRYPTED, sealed @ ..], Some(keys)) => (keys.accepted.iter())
+                .find_map(|shared| decrypt(shared, sealed))
                 .ok_or("it is damaged, or its sender uses a different gossip key")?,
             ([PLAIN, ..], Some(_)) => return Err("its sender has no gossip key"),
             ([ENCRYPTED, ..], None) => {
@@ -126,7 +139,7 @@ impl Wire {
             }
             _ => return Err("its format is unknown"),
         };
-        match postcard::from_bytes(body) {
+        match postcard::from_bytes(&body) {
             Ok(Packet::Question(..)) if body.len() < QUESTION => Err("it is too short"),
             packet => packet.map_err(|_| "it is malformed"),
         }
@@ -138,10 +151,22 @@ fn derive(shared: &Prk, salt: &[u8]) -> Option<(LessSafeKey, Nonce)> {
     Some((LessSafeKey::new(key), Nonce::assume_unique_for_key([0; 12])))
 }
 
-fn decrypt<'a>(shared: &Prk, sealed: &'a mut [u8]) -> Option<&'a mut [u8]> {
-    let (salt, body) = sealed.split_at_mut_checked(SALT)?;
+fn encrypt(shared: &Prk, mut body: Vec<u8>) -> Option<Vec<u8>> {
+    let mut salt = [0; SALT];
+    SystemRandom::new().fill(&mut salt).ok()?;
+    let (key, nonce) = derive(shared, &salt)?;
+    key.seal_in_place_append_tag(nonce, Aad::empty(), &mut body)
+        .ok()?;
+    Some([&[ENCRYPTED], &salt[..], &body].concat())
+}
+
+fn decrypt(shared: &Prk, sealed: &[u8]) -> Option<Vec<u8>> {
+    let (salt, body) = sealed.split_at_checked(SALT)?;
     let (key, nonce) = derive(shared, salt)?;
-    key.open_in_place(nonce, Aad::empty(), body).ok()
+    // A failed attempt overwrites its buffer, and the next key needs the original.
+    let mut body = body.to_vec();
+    let opened = key.open_in_place(nonce, Aad::empty(), &mut body).ok()?;
+    Some(opened.to_vec())
 }
 
 /// A random number for a seed, a ticket or a question.
@@ -177,7 +202,9 @@ mod tests {
     }
 
     fn encode(wire: &Wire, packet: &Packet) -> Vec<u8> {
-        wire.encode(packet).expect("there are random numbers")
+        wire.encode(packet)
+            .expect("there are random numbers")
+            .remove(0)
     }
 
     fn swim(message: Vec<u8>) -> Packet {
@@ -199,10 +226,7 @@ mod tests {
             assert!(size(Packet::Answer(u64::MAX, report.clone())) <= question);
             assert!(question.max(size(swim(vec![0; MAX_MESSAGE.get()]))) <= MAX_DATAGRAM);
         }
-        assert_eq!(
-            Wire(None).decode(&mut [PLAIN, 1, 0, 0]),
-            Err("it is too short")
-        );
+        assert_eq!(Wire(None).decode(&[PLAIN, 1, 0, 0]), Err("it is too short"));
     }
 
     #[test]
@@ -213,11 +237,35 @@ mod tests {
         assert_ne!(datagram[1 + SALT..], encode(&wire, &packet)[1 + SALT..]);
     }
 
+    #[test]
+    fn a_key_that_is_text_may_be_saved_differently_on_each_node() {
+        let key = "c2VjcmV0c2VjcmV0c2VjcmV0c2VjcmV0c2VjcmV0c2U=";
+        let windows = format!("\u{feff}{key}\r\n");
+        let files = [
+            key.into(),
+            format!("{key}\n").into_bytes(),
+            format!("\n {key} \n\n").into_bytes(),
+            windows.encode_utf16().flat_map(u16::to_le_bytes).collect(),
+            windows.into_bytes(),
+        ];
+        let packet = swim(Vec::new());
+        for file in &files {
+            let sent = Wire::with_key(file).encode(&packet);
+            let sent = sent.expect("there are random numbers");
+            let reads = |wire: Wire| sent.iter().any(|it| wire.decode(it).is_ok());
+            assert!(files.iter().all(|other| reads(Wire::with_key(other))));
+            assert!(!reads(Wire::with_key(key.to_uppercase().as_bytes())));
+            // A node of version 1 knows only the exact contents of the file.
+            let exact = Salt::new(HKDF_SHA256, b"gossip 1").extract(file);
+            assert!(decrypt(&exact, &sent[0][1..]).is_some());
+        }
+    }
+
     proptest! {
         #[test]
         fn only_the_same_key_reads_a_packet(message: Vec<u8>, from in 0..3_usize, to in 0..3_usize) {
             let packet = swim(message);
-            let read = wires()[to].decode(&mut encode(&wires()[from], &packet));
+            let read = wires()[to].decode(&encode(&wires()[from], &packet));
             prop_assert_eq!(read.ok(), (from == to).then_some(packet));
         }
 
@@ -226,13 +274,13 @@ mod tests {
             let wire = Wire::with_key(&[1; 32]);
             let mut datagram = encode(&wire, &swim(message));
             *at.get_mut(&mut datagram) ^= 1_u8 << bit;
-            prop_assert!(wire.decode(&mut datagram).is_err());
+            prop_assert!(wire.decode(&datagram).is_err());
         }
 
         #[test]
         fn no_datagram_causes_a_panic(format in 0..3_u8, kind in 0..4_u8, rest: Vec<u8>) {
             for wire in wires() {
-                let _ = wire.decode(&mut [&[format, kind], &rest[..]].concat());
+                let _ = wire.decode(&[&[format, kind], &rest[..]].concat());
             }
         }
     }

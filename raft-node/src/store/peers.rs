@@ -7,6 +7,7 @@ use raft_kernel::NodeId;
 
 use super::StoreError;
 use crate::disk::{self, DataFile, Directory};
+use crate::text;
 
 /// Stores the addresses of the members.
 ///
@@ -75,20 +76,11 @@ impl<D: Directory> PeerStore for PeerFile<D> {
             Ok(bytes)
         };
         let bytes = read().map_err(|error| self.failed("read", &error))?;
-        let text = String::from_utf8_lossy(&bytes);
-        // Editors on Windows may begin a file with a byte-order mark.
-        let text = text.strip_prefix('\u{feff}').unwrap_or(&text);
         let mut peers = BTreeMap::new();
-        for (line, number) in text.lines().map(str::trim).zip(1..) {
-            if line.is_empty() || line.starts_with('#') {
-                continue;
-            }
-            let (id, address) = parse(line).ok_or_else(|| {
+        for line in text::entries(&text::decode(&bytes)) {
+            let (id, address) = parse(line.text).ok_or_else(|| {
                 let file = self.directory.describe(NAME);
-                let line = line.escape_debug();
-                StoreError::new(format!(
-                    "{file}, line {number}: expected ID=HOST:PORT, found `{line}`"
-                ))
+                StoreError::new(format!("{file}, {}", line.expected("ID=HOST:PORT")))
             })?;
             peers.insert(id, address);
         }
@@ -139,6 +131,9 @@ mod tests {
 
         let edited = "\u{feff}# moved\r\n 1 = a:1 \r\n\r\n20=[::1]:2";
         directory.write(NAME, edited.into());
+        assert_eq!(file.load().expect("the edited file is valid"), peers);
+        let pasted = "1=a:1 # rack 4\r\n\u{feff}20=[::1]:2\r\n".encode_utf16();
+        directory.write(NAME, pasted.flat_map(u16::to_le_bytes).collect());
         assert_eq!(file.load().expect("the edited file is valid"), peers);
         for wrong in ["a:1", "x=a:1", "0=a:1", "1="] {
             directory.write(NAME, format!("# a\n{wrong}\n").into());
