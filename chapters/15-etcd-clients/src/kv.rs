@@ -8,6 +8,7 @@ use prost::Message;
 use tonic::{Request, Response, Status, async_trait};
 
 use crate::convert;
+use crate::limit_log;
 use crate::member::Member;
 use crate::problem;
 use crate::proto::etcdserverpb::kv_server::Kv;
@@ -16,6 +17,10 @@ use crate::proto::etcdserverpb::{
     CompactionRequest, CompactionResponse, DeleteRangeRequest, DeleteRangeResponse, PutRequest,
     PutResponse, RangeRequest, RangeResponse, TxnRequest, TxnResponse,
 };
+
+/// The maximum size of the answer to a `Range` request, in bytes. The member holds an answer in
+/// memory several times while it encodes and sends it.
+const MAX_RANGE: usize = 1 << 30;
 
 /// The `KV` service of one member.
 #[derive(Clone)]
@@ -29,16 +34,20 @@ impl KvService {
         KvService { member }
     }
 
-    /// Proposes a command that may return many keys. Every member holds all the results in memory
-    /// when it runs the command, and may have to run the command again after a restart. So this
-    /// method first checks the size of the results, and refuses the command if they are too large.
+    /// Proposes a command that may read many keys. No other command is applied meanwhile, on any
+    /// member. So this method first refuses the command if a dry run exceeds a limit.
     async fn write(&self, command: api::Command) -> Result<(i64, Answer), Status> {
-        let command = if command.returns_ranges() {
+        let command = if command.may_exceed_limits() {
             // Check the size of the results with an up-to-date view. An older view may contain
             // fewer keys than the command will read.
             let view = self.member.view().await?;
+            let is_checked_again = self.member.cluster_version() >= 2;
             let check = move |view: &View| {
-                let checked = view.check_answer(&command)?;
+                let checked = if is_checked_again {
+                    view.check_limits(&command)?
+                } else {
+                    view.check_answer(&command)?
+                };
                 Ok(checked.map(|()| command))
             };
             read(view, check).await?.1
@@ -46,6 +55,20 @@ impl KvService {
             command
         };
         self.member.write(command).await
+    }
+
+    async fn run(&self, txn: api::Txn) -> Result<(i64, Answer), Status> {
+        // Without these limits, nested transactions could read all keys thousands of times.
+        if ranges(&txn) > api::MAX_OPERATIONS {
+            return Err(problem::refused(api::Error::TooManyOperations));
+        }
+        txn.check_ranges().map_err(problem::refused)?;
+        if txn.has_writes() {
+            return self.write(api::Command::Txn(txn)).await;
+        }
+        // Like any other read, a read-only transaction needs no entry in the log.
+        txn.check().map_err(problem::refused)?;
+        read(self.member.view().await?, move |view| view.txn(&txn)).await
     }
 }
 
@@ -68,10 +91,10 @@ impl Kv for KvService {
         } else {
             self.member.view().await?
         };
-        let (revision, found) = if range.keys.end.is_empty() {
+        let (revision, found) = if range.keys.end.is_empty() && !view.may_block() {
             (view.revision(), answered(view.range(&range))?)
         } else {
-            read(view, move |view| view.range(&range)).await?
+            read_range(view, range, MAX_RANGE).await?
         };
         let header = self.member.header(revision);
         Ok(Response::new(convert::found(header, found)))
@@ -101,7 +124,7 @@ impl Kv for KvService {
         let request = request.into_inner();
         check_size(&request)?;
         let delete = api::Command::Delete(convert::delete(request));
-        let (revision, answer) = self.write(delete).await?;
+        let (revision, answer) = self.write(delete).await.inspect_err(report_limit)?;
         let Answer::Delete(deleted, prev_kvs) = answer else {
             return Err(problem::unexpected_output());
         };
@@ -118,18 +141,8 @@ impl Kv for KvService {
         if puts(&request) {
             self.member.check_space()?;
         }
-        let txn = convert::txn(request)?;
-        // Without this limit, nested transactions could read all keys thousands of times.
-        if ranges(&txn) > api::MAX_OPERATIONS {
-            return Err(problem::refused(api::Error::TooManyOperations));
-        }
-        let (revision, answer) = if txn.has_writes() {
-            self.write(api::Command::Txn(txn)).await?
-        } else {
-            // Like any other read, a read-only transaction needs no entry in the log.
-            txn.check().map_err(problem::refused)?;
-            read(self.member.view().await?, move |view| view.txn(&txn)).await?
-        };
+        let ran = self.run(convert::txn(request)?).await;
+        let (revision, answer) = ran.inspect_err(report_limit)?;
         let Answer::Txn(succeeded, answers) = answer else {
             return Err(problem::unexpected_output());
         };
@@ -163,6 +176,24 @@ fn check_size(request: &impl Message) -> Result<(), Status> {
     Ok(())
 }
 
+/// Leaves a trace if a request was refused for reading too much.
+fn report_limit(status: &Status) {
+    let is = |error| problem::refused(error).message() == status.message();
+    if is(api::Error::AnswerTooLarge) {
+        limit_log::reached(
+            "answer_bytes",
+            "refused a transaction or a deletion whose answer would exceed 128 MiB. The client \
+             should read or delete fewer keys at a time",
+        );
+    } else if is(api::Error::TooManyOperations) {
+        limit_log::reached(
+            "transaction_work",
+            "refused a transaction that has too many operations or reads too much. The client \
+             should split it",
+        );
+    }
+}
+
 /// Whether a transaction contains a put. Deletions are allowed even if there is no space left.
 fn puts(txn: &TxnRequest) -> bool {
     let mut operations = txn.success.iter().chain(&txn.failure);
@@ -192,6 +223,27 @@ fn ranges(txn: &api::Txn) -> usize {
 fn answered<T>(result: io::Result<Result<T, api::Error>>) -> Result<T, Status> {
     let result = result.map_err(|error| problem::broken(&error))?;
     result.map_err(problem::refused)
+}
+
+/// Reads a range, unless its keys and values take more than `max_bytes`.
+async fn read_range(
+    view: View,
+    range: api::Range,
+    max_bytes: usize,
+) -> Result<(i64, api::Found), Status> {
+    let read_within = move |view: &View| Ok(Ok(view.range_within(&range, max_bytes)?));
+    match read(view, read_within).await? {
+        (revision, Ok(found)) => Ok((revision, found)),
+        (_, Err(api::Error::AnswerTooLarge)) => {
+            let why = format!(
+                "the answer would be larger than {} MiB: read the keys in pages, with a limit",
+                max_bytes >> 20
+            );
+            limit_log::reached("answer_bytes", format_args!("refused a read: {why}"));
+            Err(Status::resource_exhausted(format!("etcdserver: {why}")))
+        }
+        (_, Err(error)) => Err(problem::refused(error)),
+    }
 }
 
 /// Reads many keys of a view. Returns the view's revision and the result.

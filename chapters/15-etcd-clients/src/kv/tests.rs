@@ -212,12 +212,11 @@ async fn a_transaction_that_writes_may_read_128_ranges_in_each_branch() {
 
 #[tokio::test]
 async fn a_physical_compaction_has_freed_the_space_when_it_returns() {
-    let (member, _directory) = member().await;
+    let (member, directory) = member().await;
     let kv = KvService::new(member.clone());
     let size = || {
-        member
-            .local_view()
-            .and_then(|view| view.size().map_err(|_| problem::stopped()))
+        let file = std::fs::metadata(directory.path().join("store.redb"));
+        file.expect("the store has a file").len()
     };
     let large = PutRequest {
         value: vec![0; 1 << 20].into(),
@@ -230,8 +229,6 @@ async fn a_physical_compaction_has_freed_the_space_when_it_returns() {
     let put = kv.put(Request::new(put("a", "small"))).await;
     let revision = put.expect("a single member has a quorum").into_inner();
     let revision = revision.header.expect("a header").revision;
-    let (_, before) = size().expect("the store works");
-    assert!(before > 8 << 20, "{before}");
     let compact = CompactionRequest {
         revision,
         physical: true,
@@ -241,8 +238,30 @@ async fn a_physical_compaction_has_freed_the_space_when_it_returns() {
         .await
         .expect("in time")
         .expect("the request is valid");
-    let (_, after) = size().expect("the store works");
-    assert!(after < 1 << 20, "{after}");
+    let before = size();
+    assert!(before > 8 << 20, "{before}");
+    let view = member.local_view().expect("the store works");
+    assert!(view.size().expect("the store works").1 < 1 << 20);
+    drop(view);
+    let reader = member.reader().clone();
+    let defragmented = tokio::task::spawn_blocking(move || reader.defragment()).await;
+    defragmented.expect("no panic").expect("the file shrinks");
+    assert!(size() < 1 << 20, "from {before} to {} bytes", size());
+    member.node().stop().await;
+}
+
+#[tokio::test]
+async fn a_range_that_is_too_large_is_refused_with_the_remedy() {
+    let (member, _directory) = member().await;
+    let kv = KvService::new(member.clone());
+    let put = kv.put(Request::new(put("a", "1"))).await;
+    put.expect("a single member has a quorum");
+    let view = member.local_view().expect("the store works");
+    let range = convert::range(range("a", "b")).expect("the request is valid");
+    let refused = read_range(view, range, 1).await;
+    let refused = refused.expect_err("the answer is too large");
+    assert_eq!(refused.code(), tonic::Code::ResourceExhausted);
+    assert!(refused.message().contains("in pages"), "{refused}");
     member.node().stop().await;
 }
 

@@ -1,1 +1,66 @@
 //! No request leaves a member unable to save or to start.
+
+use ch15_etcd_clients::proto::etcdserverpb::kv_client::KvClient;
+use ch15_etcd_clients::proto::etcdserverpb::request_op::Request;
+use ch15_etcd_clients::proto::etcdserverpb::{Compare, RangeRequest, RequestOp, TxnRequest};
+use tonic::Code;
+
+use crate::support::{Sandbox, put, until};
+
+/// A transaction with one put, followed by `count` copies of `request`.
+fn put_and(count: usize, request: Request) -> TxnRequest {
+    let mut requests = vec![Request::RequestPut(put("other", "1"))];
+    requests.extend(vec![request; count]);
+    let operation = |request| RequestOp {
+        request: Some(request),
+    };
+    TxnRequest {
+        success: requests.into_iter().map(operation).collect(),
+        ..TxnRequest::default()
+    }
+}
+
+#[tokio::test]
+async fn transactions_that_read_too_much_are_refused_at_every_cluster_version() {
+    for version in [1, 2] {
+        let sandbox = Sandbox::new();
+        let mut member = sandbox.plain("a", &format!("--max-cluster-version {version}"));
+        member.start().await;
+        until("the cluster version", async || {
+            let reached = member.metric("raft_kv_cluster_version").await;
+            (reached == Some(f64::from(version))).then_some(())
+        })
+        .await;
+        let revision = member.put("big", &"x".repeat(1_500_000)).await;
+        let mut client = KvClient::new(member.channel());
+
+        let get = Request::RequestRange(RangeRequest {
+            key: "big".into(),
+            ..RangeRequest::default()
+        });
+        let refused = client.txn(put_and(127, get)).await.unwrap_err();
+        assert_eq!(refused.code(), Code::ResourceExhausted, "{refused}");
+
+        let compare = Compare {
+            key: "a".into(),
+            range_end: "z".into(),
+            ..Compare::default()
+        };
+        let nested = Request::RequestTxn(TxnRequest {
+            compare: vec![compare; 64],
+            ..TxnRequest::default()
+        });
+        let refused = client.txn(put_and(63, nested)).await.unwrap_err();
+        assert!(
+            refused.message().contains("too many operations"),
+            "{refused}"
+        );
+
+        member.logged("fewer keys at a time").await;
+        member.logged("should split it").await;
+
+        member.kill();
+        member.start().await;
+        assert_eq!(member.put("after", "1").await, revision + 1);
+    }
+}
