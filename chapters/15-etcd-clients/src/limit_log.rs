@@ -15,7 +15,8 @@ const QUIET: Duration = Duration::from_secs(60);
 
 /// The limits whose counters are published while they are still 0. Prometheus does not see an
 /// increase in the first sample of a counter.
-const PUBLISHED: [&str; 11] = [
+const PUBLISHED: [&str; 13] = [
+    "answer_bytes",
     "connections",
     "leases",
     "logins",
@@ -24,6 +25,7 @@ const PUBLISHED: [&str; 11] = [
     "records",
     "request_bytes",
     "streams",
+    "transaction_work",
     "users",
     "watch_backlog",
     "watches",
