@@ -11,7 +11,7 @@ use crate::file::{File, failed};
 use crate::keeper::Step;
 use crate::layer::Place;
 use crate::reader::Shared;
-use crate::tables::{CHANGES, META, PAST, SUMMARIES, number, put_number};
+use crate::tables::{CHANGES, CURRENT, META, PAST, SUMMARIES, number, put_number};
 use crate::{record, summary};
 
 /// The maximum number of changes that one database transaction examines. The limit keeps the
@@ -98,6 +98,7 @@ fn delete_outdated(file: &File, cleaning: Cleaning) -> io::Result<(usize, Option
     let mut meta = txn.open_table(META).map_err(failed)?;
     let mut changes = txn.open_table(CHANGES).map_err(failed)?;
     let mut past = txn.open_table(PAST).map_err(failed)?;
+    let current = txn.open_table(CURRENT).map_err(failed)?;
     let mut summaries = txn.open_table(SUMMARIES).map_err(failed)?;
     let (mut unneeded, mut bytes_read, mut resume) = (BTreeMap::new(), 0, None);
     let rest = changes.range(next..=(to, u32::MAX)).map_err(failed)?;
@@ -110,6 +111,14 @@ fn delete_outdated(file: &File, cleaning: Cleaning) -> io::Result<(usize, Option
         }
         bytes_read += bytes.len();
         let (key, kv) = record::decode(bytes, place.0)?;
+        // The index omits a change that was already compacted when its layer was indexed.
+        let newest = current.get(&key[..]).map_err(failed)?;
+        if newest.is_none_or(|newest| newest.value() != place)
+            && past.get((&key[..], place.0)).map_err(failed)?.is_none()
+        {
+            unneeded.insert(place, key);
+            continue;
+        }
         // ANCHOR: clean
         // Once compaction has reached a change, no read can see the earlier changes to the same key.
         let older = (&key[..], Revision::MIN)..(&key[..], place.0);
@@ -134,7 +143,7 @@ fn delete_outdated(file: &File, cleaning: Cleaning) -> io::Result<(usize, Option
         freed += removed.map_or(0, |bytes| record::size(bytes.value()));
         summary::remove(&mut summaries, *place)?;
     }
-    drop((changes, past, summaries));
+    drop((changes, current, past, summaries));
     let bytes = number(&meta, "bytes")?.unwrap_or(0);
     let freed = Revision::try_from(freed).unwrap_or(Revision::MAX);
     put_number(&mut meta, "bytes", bytes.saturating_sub(freed))?;

@@ -8,6 +8,7 @@
 use std::io;
 use std::ops::Bound;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use bytes::Bytes;
 use redb::{ReadableTable, WriteTransaction};
@@ -69,7 +70,9 @@ pub(crate) fn step(progress: &mut Option<Indexing>, shared: &Shared) -> io::Resu
             STEP
         });
     write_attached(&txn, keys.clone())?;
-    let last = write_index(&txn, keys)?;
+    let may_omit = shared.may_omit_compacted.load(Ordering::SeqCst);
+    let compacted = number(&meta, "compacted")?.filter(|_| may_omit);
+    let last = write_index(&txn, keys, compacted)?;
     // `reached` is an upper bound for the revisions in the index, so it must not decrease. `end`
     // can be lower than `reached`: a restart rebuilds the layers, and a rebuilt layer may end at an
     // earlier revision than the original one.
@@ -95,16 +98,20 @@ pub(crate) fn step(progress: &mut Option<Indexing>, shared: &Shared) -> io::Resu
 // ANCHOR: index
 /// Indexes the changes to each key, and returns the last key. The keys are sorted, so many of them
 /// share a B-tree page, which is then written only once.
+///
+/// Omits the changes that were overwritten by the revision `compacted`. Nobody can read them, and
+/// indexing them would grow the file just before cleaning deletes them.
 pub(crate) fn write_index<'a>(
     txn: &WriteTransaction,
     keys: impl Iterator<Item = (&'a Bytes, &'a Vec<Version>)>,
+    compacted: Option<Revision>,
 ) -> io::Result<Option<Bytes>> {
     let mut current = txn.open_table(CURRENT).map_err(failed)?;
     let mut past = txn.open_table(PAST).map_err(failed)?;
     let mut last_key = None;
     for (key, versions) in keys {
         last_key = Some(key);
-        let Some((last, earlier)) = versions.split_last() else {
+        let Some(last) = versions.last() else {
             continue;
         };
         let replaced = match &last.kv {
@@ -113,7 +120,9 @@ pub(crate) fn write_index<'a>(
         };
         let replaced = replaced.map_err(failed)?.map(|place| place.value());
         let replaced = replaced.filter(|place| *place != last.place);
-        let earlier = earlier.iter().map(|version| version.place);
+        let earlier = versions.windows(2);
+        let earlier = earlier.filter(|pair| Some(pair[1].place.0) > compacted);
+        let earlier = earlier.map(|pair| pair[0].place);
         let deletion = last.kv.is_none().then_some(last.place);
         for (revision, position) in replaced.into_iter().chain(earlier).chain(deletion) {
             past.insert((&key[..], revision), position)

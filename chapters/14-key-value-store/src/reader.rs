@@ -30,6 +30,9 @@ pub(crate) struct Shared {
     written: Mutex<Revision>,
     /// Counts the steps of background work towards deleting compacted changes.
     pub(crate) steps: AtomicU64,
+    /// Whether the index may omit compacted changes. The release of cluster version 1 would never
+    /// delete those, so this is set only once a save has ruled out a rollback.
+    pub(crate) may_omit_compacted: AtomicBool,
     /// Held for the whole of a defragmentation.
     pub(crate) defragmentation: Mutex<()>,
     /// Whether a defragmentation is holding up reads of the file, or is about to.
@@ -43,6 +46,7 @@ impl Shared {
             freed: watch::Sender::new(0),
             written: Mutex::new(view.revision),
             steps: AtomicU64::new(0),
+            may_omit_compacted: AtomicBool::new(false),
             defragmentation: Mutex::default(),
             is_defragmenting: AtomicBool::new(false),
             visible: RwLock::new(view),

@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 use std::io;
 use std::ops::Bound;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use bytes::Bytes;
 use redb::WriteTransaction;
@@ -51,6 +52,8 @@ impl Store {
         self.write_all(&mut written, note)?;
         self.new_leases.clear();
         self.file.disk.flush()?;
+        let may_omit = self.cluster_version >= 2;
+        shared.may_omit_compacted.store(may_omit, Ordering::SeqCst);
         self.file.adjust_reserve();
         Ok(())
     }

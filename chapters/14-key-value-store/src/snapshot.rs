@@ -215,7 +215,7 @@ fn restore_changes(txn: &redb::WriteTransaction, from: &mut impl Read) -> io::Re
         keys.entry(key).or_default().push(version);
     }
     drop(changes);
-    write_index(txn, keys.iter())?;
+    write_index(txn, keys.iter(), None)?;
     write_attached(txn, keys.iter())?;
     summary::write(txn, keys.values())?;
     let mut meta = txn.open_table(META).map_err(failed)?;

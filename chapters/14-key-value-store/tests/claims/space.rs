@@ -86,6 +86,21 @@ fn compacting_an_idle_store_does_not_grow_the_file() {
 }
 
 #[test]
+fn compacting_small_values_does_not_first_index_their_history() {
+    let directory = tempfile::tempdir().expect("a temporary directory");
+    let mut store = Store::open(directory.path()).expect("the store opens");
+    put(&mut store, 30_000, 1000, 20);
+    store.save(b"").expect("the store saves");
+    let before = size(directory.path());
+    compact(&mut store);
+    wait_until_freed(&store);
+    let after = size(directory.path());
+    assert!(after < before * 5 / 4, "from {before} to {after} bytes");
+    store.reader().defragment().expect("the file shrinks");
+    assert!(size(directory.path()) < before / 5);
+}
+
+#[test]
 fn compaction_waits_for_a_long_read_instead_of_growing_the_file() {
     let directory = tempfile::tempdir().expect("a temporary directory");
     let mut store = with_history(directory.path());
