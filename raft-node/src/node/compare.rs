@@ -81,9 +81,6 @@ impl<T: Transport> Comparison<T> {
             check_twin(&self.transport, &self.local, earlier).await?;
         }
         let was_refused = self.wait_for_rivals(listed).await;
-        if contacts.len() <= 1 && (was_refused || !has_run) {
-            self.listen(RESTORED_LISTENING).await?;
-        }
         let is_minority = |found: &Survey| was_refused || 2 * contacts.len() <= found.size;
         let is_own = |peer: &&Peer| matches!(peer, Peer::Member { cluster, .. } if *cluster == self.local.cluster);
         // Do not wait for silent peers once they cannot change the outcome.
@@ -94,6 +91,9 @@ impl<T: Transport> Comparison<T> {
         let hello = self.local.hello_to_probe();
         let found = survey(&self.transport, listed, &hello, is_enough).await;
         self.judge(&found, is_minority(&found))?;
+        if contacts.len() <= 1 && (was_refused || !has_run) {
+            self.listen(RESTORED_LISTENING).await?;
+        }
         forget_rivals(&self.directory);
         Ok(())
     }
