@@ -49,6 +49,7 @@ struct Control {
 }
 
 #[derive(Default)]
+#[expect(clippy::struct_excessive_bools, reason = "the flags are independent")]
 struct ControlState {
     has_work: bool,
     /// Whether the thread is paused so that a save can write to the file.

@@ -47,7 +47,7 @@ pub(crate) struct Corrected<R> {
     /// Complete frames that the server has not read yet.
     ready: BytesMut,
     /// Whether a header block has been corrected.
-    has_corrected: bool,
+    has_rewritten: bool,
     /// Whether the rest of the connection passes unchanged.
     is_done: bool,
 }
@@ -67,7 +67,7 @@ impl<R> Corrected<R> {
             inner,
             held: BytesMut::new(),
             ready: BytesMut::new(),
-            has_corrected: false,
+            has_rewritten: false,
             is_done: true,
         }
     }
@@ -89,8 +89,8 @@ impl<R> Corrected<R> {
             };
             if kind == HEADERS {
                 // Headers that cannot be parsed stay as they are, and the server refuses them.
-                self.has_corrected |= flags & PADDED_OR_PRIORITY == 0 && correct(block).is_some();
-                if !self.has_corrected {
+                self.has_rewritten |= flags & PADDED_OR_PRIORITY == 0 && correct(block).is_some();
+                if !self.has_rewritten {
                     self.is_done = true;
                     break;
                 }

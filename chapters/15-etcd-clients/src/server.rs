@@ -184,8 +184,9 @@ impl OpenCalls {
                 ),
             );
         }
+        // The closure owns `call`, and the body owns the closure.
         let hold = move |error| {
-            let _call = &call;
+            let _ = Arc::strong_count(&call);
             error
         };
         async { Ok(response.await.map(|body| Body::new(body.map_err(hold)))) }

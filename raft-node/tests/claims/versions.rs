@@ -48,8 +48,8 @@ async fn version<M: Machine<Command = (), Output = u32>>(node: &Node<M>) -> u32 
 
 async fn reaches<M: Machine<Command = (), Output = u32>>(node: &Node<M>, wanted: u32) {
     let waiting = async { while version(node).await != wanted {} };
-    let waited = tokio::time::timeout(Duration::from_secs(30), waiting).await;
-    waited.expect("the cluster reaches the version");
+    let result = tokio::time::timeout(Duration::from_secs(30), waiting).await;
+    result.expect("the cluster reaches the version");
 }
 
 #[tokio::test]

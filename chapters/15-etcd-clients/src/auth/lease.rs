@@ -121,9 +121,8 @@ pub(crate) async fn check_renewals(
     let access = member.access();
     in_background(move || {
         let identify = |origin: &Origin| match origin {
-            Origin::Member => Ok(None),
             Origin::Unchecked if access.enabled => Err(problem::stream_needs_token()),
-            Origin::Unchecked => Ok(None),
+            Origin::Member | Origin::Unchecked => Ok(None),
             Origin::User(login) => Caller::with(Arc::clone(&access), Some(login.clone())).map(Some),
         };
         // Repeating a renewal must not multiply the work for a lease with many keys.

@@ -91,13 +91,13 @@ pub(super) async fn run(member: Weak<Shared>) {
             let _ = records::set(&member, [(name, is_wrong.then(Bytes::new))]).await;
         }
         drop(member);
-        let changed = async {
+        let next_event = async {
             tokio::select! {
                 _ = changes.changed() => {}
                 _ = leader.changed() => {}
             }
         };
-        let _ = timeout(TICK, changed).await;
+        let _ = timeout(TICK, next_event).await;
     }
 }
 

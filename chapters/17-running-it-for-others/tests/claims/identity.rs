@@ -77,7 +77,7 @@ fn three(sandbox: &Sandbox, option: &str) -> [Member; 3] {
         _ => (members.each_ref().map(|member| &*member.peer).join(","), 0),
     };
     for member in &mut members[first..] {
-        member.options += &format!(" {option} {value}");
+        member.add_options(&format!("{option} {value}"));
     }
     members
 }
@@ -169,7 +169,7 @@ async fn the_member_that_the_others_joined_starts_no_second_cluster() {
         assert!(!first.exited().await.success());
     }
     assert_eq!(first.log().matches("which expects a member").count(), 2);
-    first.options += &format!(" --join {}", second.client);
+    first.add_options(&format!("--join {}", second.client));
     first.start().await;
     assert_one_cluster(&members, 0).await;
 }

@@ -160,7 +160,7 @@ async fn the_list_of_peers_and_the_gossip_key_are_read_however_they_were_saved()
     let key = "c2VjcmV0c2VjcmV0c2VjcmV0c2VjcmV0c2VjcmV0c2U=\n";
     fs::write(sandbox.path("key"), key).unwrap();
     let mut first = sandbox.plain("a", "--gossip-key-file key");
-    first.options += &format!(" --discover {}", first.peer);
+    first.add_options(&format!("--discover {}", first.peer));
     first.spawn();
     first.logged("no cluster found yet").await;
     let init = format!("init --discover {} --gossip-key-file key", first.peer);

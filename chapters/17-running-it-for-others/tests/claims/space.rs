@@ -149,7 +149,7 @@ async fn a_quota_of_zero_is_the_default_and_a_negative_one_is_none() {
     for (given, quota) in [("0", 2_147_483_648.0), ("-1", -1.0)] {
         let mut member = sandbox.plain("a", "");
         member.environment = vec![("ETCD_QUOTA_BACKEND_BYTES".into(), given.into())];
-        member.options += &format!(" --data-dir quota{given}");
+        member.add_options(&format!("--data-dir quota{given}"));
         member.start().await;
         member.put("a", "b").await;
         let reported = member.metric("etcd_server_quota_backend_bytes").await;

@@ -199,6 +199,11 @@ pub(crate) struct Member {
 }
 
 impl Member {
+    /// Adds options for the next start.
+    pub(crate) fn add_options(&mut self, options: &str) {
+        self.options = format!("{} {options}", self.options);
+    }
+
     pub(crate) fn spawn(&mut self) {
         let log = File::options().create(true).append(true).open(&self.log);
         let mut command = Command::new(&self.program);

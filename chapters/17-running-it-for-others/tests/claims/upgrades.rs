@@ -213,7 +213,7 @@ impl Cluster {
         let sandbox = Sandbox::new();
         let mut members = sandbox.listed(OPTIONS);
         for member in &mut members {
-            member.program = program.to_owned();
+            member.program = program.into();
         }
         start_all(&mut members).await;
         let written = Cell::new(0);
@@ -251,7 +251,7 @@ impl Cluster {
                 (written.get() > enough).then_some(())
             })
             .await;
-            member.program = program.to_owned();
+            member.program = program.into();
             member.options = member.options.replace(HOLD, "") + options;
             member.start().await;
             member.tolerates(1.0).await;

@@ -213,7 +213,9 @@ fn while_receiving_a_snapshot() {
         restore(trial, &backup, "b.etcd");
         sender.start().await;
 
-        trial.member.options += &format!(" --join {}", sender.client);
+        trial
+            .member
+            .add_options(&format!("--join {}", sender.client));
         trial.arm();
         trial.member.spawn();
         trial.write_unless_stopped().await;

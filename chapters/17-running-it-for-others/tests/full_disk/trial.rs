@@ -47,7 +47,7 @@ impl Trial {
         // The options are split at spaces, which the program's path may contain.
         std::os::unix::fs::symlink(PROGRAM, sandbox.path("raft-kv")).unwrap();
         let mut member = sandbox.plain("a", options);
-        member.program = wrapper.to_owned();
+        member.program = wrapper.into();
         member.options.insert_str(0, "./raft-kv ");
         Trial {
             client: Client::of(&member),

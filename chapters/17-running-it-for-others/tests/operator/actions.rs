@@ -189,7 +189,7 @@ impl Operator {
             Action::ChangeOptions => {
                 let options = OPTIONS.choose(&mut self.random).unwrap();
                 self.note(&format!("    to `{options}`"));
-                self.hosts[at].options = (*options).to_owned();
+                self.hosts[at].options = (*options).into();
                 self.restart(at).await;
             }
             Action::Wipe => {
