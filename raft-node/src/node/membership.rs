@@ -224,6 +224,22 @@ impl Membership {
         .await
     }
 
+    /// Publishes the address of any member that moved to the address of `joiner`, and stopped before
+    /// it could publish that itself. Otherwise the joiner would not recognize its former self.
+    async fn record_moves_to(&self, joiner: &Member) -> Result<(), Error> {
+        for (id, address) in self.addresses().await {
+            let known = self.shared.borrow().members.get(&id).cloned();
+            if let Some(known) = known
+                && address == joiner.address
+                && known.incarnation != joiner.incarnation
+                && !self.reachable().await.contains(&id)
+            {
+                self.announce(id, &Member { address, ..known }).await?;
+            }
+        }
+        Ok(())
+    }
+
     /// Removes a member. Unless `anyway` is set, fails if the remaining voters would have no
     /// reachable majority.
     pub(super) async fn remove_member(&self, id: NodeId, anyway: bool) -> Result<(), Error> {
@@ -314,7 +330,11 @@ impl Host for Membership {
                 ));
             }
         }
-        match self.add(&request).await {
+        let adding = async {
+            self.record_moves_to(&request.member).await?;
+            self.add(&request).await
+        };
+        match adding.await {
             Ok(id) => {
                 let members = self.shared.borrow().members.clone();
                 let members = members.into_iter().map(|(id, member)| (id, member.address));
@@ -371,6 +391,48 @@ mod tests {
             assert!(matches!(promoted, Err(Error::NotDone(_))), "{promoted:?}");
             assert!(requests.try_recv().is_err(), "nothing was proposed");
         }
+    }
+
+    #[tokio::test]
+    async fn a_move_that_is_not_in_the_log_is_recorded_before_a_node_joins_at_that_address() {
+        let member = |address: &str, incarnation| Member {
+            address: address.to_owned(),
+            incarnation,
+        };
+        let (control, mut requests) = mpsc::channel(1);
+        let (_shared, shared) = watch::channel(SharedState {
+            members: BTreeMap::from([(3, member("old:1", 3))]),
+            highest_id: 3,
+            ..SharedState::default()
+        });
+        let membership = Membership {
+            cluster: 1,
+            asks_for_vote: true,
+            control,
+            shared,
+        };
+        let first_change = async {
+            loop {
+                match requests.recv().await.expect("the membership has a sender") {
+                    Control::Addresses(answer) => _ = answer.send(vec![(3, "new:1".to_owned())]),
+                    Control::Reachable(answer) => _ = answer.send(BTreeSet::from([1, 2])),
+                    Control::Change(change) => return change,
+                    _ => {}
+                }
+            }
+        };
+        let request = JoinRequest {
+            id: None,
+            member: member("new:1", 4),
+        };
+        let change = tokio::select! {
+            change = first_change => change,
+            answer = membership.join(request) => panic!("nothing was proposed: {answer:?}"),
+        };
+        assert_eq!(
+            change,
+            change_with_member(Change::Update(3), &member("new:1", 3))
+        );
     }
 
     #[test]
