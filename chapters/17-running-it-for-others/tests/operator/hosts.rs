@@ -11,8 +11,9 @@ use crate::common::small_disk::SmallDisk;
 use crate::common::support::{Member, Sandbox, until};
 use crate::ledger::{Ledger, assert_nothing_lost};
 
-/// The size of a disk in MiB: four segments of the log.
-const DISK: u64 = 256;
+/// The size of a disk in MiB. It has the free space that the manual asks for, even during a flood of
+/// writes, so a member counts as healthy until the operator fills its disk.
+const DISK: u64 = 448;
 
 pub(crate) struct Host {
     pub(crate) name: &'static str,
