@@ -493,10 +493,13 @@ async fn greet<T: Transport>(
         Ok::<_, StreamError>((answer, reader, writer))
     };
     let opened = timeout(CONNECT_TIME, opening).await;
-    let is_turned_away = matches!(
-        opened,
-        Ok(Err(StreamError::Closed) | Ok((HelloAnswer::Refused(_), ..)))
-    );
+    let is_turned_away = match opened {
+        Ok(Ok((HelloAnswer::Refused(_), ..))) => true,
+        // Any node may close a connection, for example while it starts. A member that then fell
+        // back would take the peer for an old one as long as the connection lasts.
+        Ok(Err(StreamError::Closed)) => hello.cluster.is_none(),
+        _ => false,
+    };
     let error = match opened {
         Err(_) => NoConnection::Later(format!("no connection within {CONNECT_TIME:?}")),
         Ok(Err(StreamError::Foreign) | Ok((HelloAnswer::Versions(_), ..))) => {

@@ -89,3 +89,32 @@ impl LocalVersions {
         self.current.store(version, Ordering::Relaxed);
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::replica::Member;
+    use crate::transport::{Hello, MemoryTransport, Transport, open};
+
+    #[tokio::test]
+    async fn a_member_does_not_hide_its_versions_because_a_connection_was_closed() {
+        let network = MemoryTransport::new();
+        let (mut listener, address) = network.listen("peer:1").await.expect("it is free");
+        let member = Member {
+            address: "own:1".to_owned(),
+            incarnation: 1,
+        };
+        let hello = Hello {
+            cluster: Some(1),
+            ..Hello::without_cluster(&member, Versions::new(&(1..=2), None))
+        };
+        let closing = async {
+            let mut stream = listener.recv().await.expect("the member connects");
+            let read = tokio::io::AsyncReadExt::read(&mut stream, &mut [0; 1024]).await;
+            assert!(read.is_ok_and(|bytes| bytes > 0));
+        };
+        let (opened, ()) = tokio::join!(open(&network, &address, &hello), closing);
+        assert!(opened.is_err());
+        assert!(listener.try_recv().is_err(), "there is no second hello");
+    }
+}

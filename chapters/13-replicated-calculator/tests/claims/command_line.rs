@@ -85,7 +85,8 @@ async fn a_node_that_cannot_start_says_why() {
     Process::start(&two, &ANY).await.kill().await;
     let other = end_of(&["--data-dir", text(&two), ANY[0], ANY[1], "--join", http]).await;
     assert_eq!(other.0, Some(1), "{other:?}");
-    assert!(other.1.contains("node of another cluster"), "{other:?}");
+    let conflict = format!("among the listed peers, {peer} belongs to cluster");
+    assert!(other.1.contains(&conflict), "{other:?}");
 }
 
 #[tokio::test]
