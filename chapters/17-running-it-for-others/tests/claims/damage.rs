@@ -86,6 +86,10 @@ async fn cluster(sandbox: &Sandbox, options: &str) -> [Member; 3] {
     members[2]
         .put("account", &format!("{RIGHT}{:8000}", ""))
         .await;
+    // The tests read and change each member's own copy, so all must have applied the put.
+    for member in &members {
+        until("a linearizable read", async || member.all_at(0).await.ok()).await;
+    }
     members
 }
 
