@@ -173,7 +173,7 @@ fn recover_and_read<M: Machine, T>(
     let stores = (stores.log, stores.stable, stores.snapshots);
     let Recovered {
         mut replica, start, ..
-    } = recover(stores, saved, Some(directory))?;
+    } = recover(stores, saved, Some(directory), &M::open)?;
     apply_up_to(&mut replica, &start.log, start.log.last_index())?;
     replica.end_batch().map_err(StoreError::new)?;
     let reach = Reach {

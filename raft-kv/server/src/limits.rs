@@ -107,6 +107,13 @@ pub const QUEUE_TIMEOUT: Duration = Duration::from_secs(10);
 /// A member saves its state after this many bytes of log entries at the latest.
 pub const SAVED_BYTES: u64 = 16 << 20;
 
+/// The default size of a member's caches, in bytes: the log's newest entries, the store's newest
+/// changes, and pages of the store's file.
+pub const DEFAULT_CACHE_BYTES: usize = 32 << 20;
+
+/// The size of a segment of the log, in bytes. A member that starts reads each segment in one piece.
+pub const SEGMENT_BYTES: u64 = 16 << 20;
+
 /// The maximum number of log entries to keep for members that are slightly behind.
 pub const KEPT_ENTRIES: u64 = 10_000;
 

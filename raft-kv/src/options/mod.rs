@@ -24,7 +24,7 @@ pub use maintenance::MaintenanceOptions;
 pub use member::MemberOptions;
 use monitoring::MonitoringOptions;
 pub use tls::TlsOptions;
-use values::{Switch, Url};
+use values::{Switch, Url, cache_size};
 
 /// All options of a member.
 #[derive(Debug, clap::Args)]
@@ -59,6 +59,13 @@ pub struct Options {
     #[arg(long, value_name = "VERSION", env = "RAFT_KV_MAX_CLUSTER_VERSION")]
     #[arg(value_parser = clap::value_parser!(u32).range(1..))]
     max_cluster_version: Option<u32>,
+
+    /// The memory for all caches together, such as 256MiB or 2GiB. The default is 32MiB
+    ///
+    /// The operating system caches the files besides. More memory makes writes faster if there are
+    /// millions of keys
+    #[arg(long, value_name = "SIZE", env = "RAFT_KV_CACHE_SIZE", value_parser = cache_size)]
+    cache_size: Option<usize>,
 
     #[command(flatten)]
     api: ApiOptions,
@@ -119,6 +126,7 @@ impl Options {
         let mut plan = Plan::new(settings, addresses.reserved, join);
         plan.serve.plain_clients = addresses.plain_clients;
         plan.serve.client_sockets = addresses.client_sockets;
+        plan.serve.cache_bytes = self.cache_size;
         plan.more_peers = addresses.more_peers;
         plan.force_new_cluster = self.force_new_cluster;
         self.monitoring.apply(&tls, &mut plan.serve)?;

@@ -35,6 +35,10 @@ pub(super) enum ValueError {
     Retention,
     #[error("expected a duration such as 30s, 5m or 1h30m")]
     Interval,
+    #[error("expected a number of bytes, or a size such as 64MiB or 2GiB")]
+    Size,
+    #[error("expected at least 4MiB. A number without a unit counts bytes")]
+    SmallCache,
     #[error("expected true or false")]
     Switch,
 }
@@ -136,6 +140,28 @@ impl Switch for clap::Arg {
     }
 }
 
+/// Parses the size of the caches. The units are those of Kubernetes, with an optional `B`.
+pub(super) fn cache_size(text: &str) -> Result<usize, ValueError> {
+    let is_numeric = |c: char| c.is_ascii_digit() || c == '.';
+    let (number, unit) = text.split_at(text.find(|c| !is_numeric(c)).unwrap_or(text.len()));
+    let unit = unit.trim_start().to_ascii_lowercase();
+    let unit = match unit.strip_suffix('b').unwrap_or(&unit) {
+        "" => 1,
+        "k" => 1000,
+        "m" => 1_000_000,
+        "g" => 1_000_000_000,
+        "ki" => 1 << 10,
+        "mi" => 1 << 20,
+        "gi" => 1 << 30,
+        _ => return Err(ValueError::Size),
+    };
+    let bytes = multiply(number, unit).and_then(|bytes| usize::try_from(bytes).ok());
+    match bytes.ok_or(ValueError::Size)? {
+        bytes if bytes < 4 << 20 => Err(ValueError::SmallCache),
+        bytes => Ok(bytes),
+    }
+}
+
 /// Parses a duration as Go writes it, such as `500ms`, `0.5h` or `1h30m`.
 pub(super) fn interval(text: &str) -> Result<Duration, ValueError> {
     if text == "0" {
@@ -156,10 +182,15 @@ pub(super) fn interval(text: &str) -> Result<Duration, ValueError> {
 
 fn nanoseconds(number: &str, unit: &str) -> Option<u64> {
     let (_, unit) = UNITS.iter().find(|(name, _)| *name == unit)?;
+    multiply(number, *unit)
+}
+
+/// Multiplies a decimal `number` by `unit`, and rounds down.
+fn multiply(number: &str, unit: u64) -> Option<u64> {
     let (whole, fraction) = number.split_once('.').unwrap_or((number, ""));
     let digits: u128 = format!("{whole}{fraction}").parse().ok()?;
     let scale = 10_u128.checked_pow(fraction.len().try_into().ok()?)?;
-    u64::try_from(digits.checked_mul((*unit).into())? / scale).ok()
+    u64::try_from(digits.checked_mul(unit.into())? / scale).ok()
 }
 
 /// The value of `--auto-compaction-retention`, whose meaning depends on the mode.
@@ -193,6 +224,25 @@ impl FromStr for Retention {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_cache_size_has_any_usual_unit() {
+        for (text, bytes) in [
+            ("67108864", 64 << 20),
+            ("64MiB", 64 << 20),
+            ("64Mi", 64 << 20),
+            ("64 mib", 64 << 20),
+            ("1.5GiB", 3 << 29),
+            ("100MB", 100_000_000),
+            ("2G", 2_000_000_000),
+        ] {
+            assert_eq!(cache_size(text), Ok(bytes), "{text}");
+        }
+        for wrong in ["", "MiB", "-1", "64x", "1.2.3G", "99999999999G", "5é"] {
+            assert_eq!(cache_size(wrong), Err(ValueError::Size), "{wrong}");
+        }
+        assert_eq!(cache_size("64"), Err(ValueError::SmallCache));
+    }
 
     #[test]
     fn a_retention_is_in_hours_or_has_units() {

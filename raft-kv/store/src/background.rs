@@ -15,9 +15,6 @@ use crate::save::flush_early;
 use crate::state::SharedLayer;
 use crate::{clean, index};
 
-/// If more layers than this are in memory, a save waits for indexing to catch up.
-pub(crate) const MAX_LAYERS: usize = 4;
-
 /// The shortest and the longest wait before postponed work is tried again.
 const FIRST_RETRY: Duration = Duration::from_millis(1);
 const LAST_RETRY: Duration = Duration::from_millis(250);
@@ -137,10 +134,10 @@ impl BackgroundWorker {
         self.wake();
     }
 
-    /// Waits while more than [`MAX_LAYERS`] layers are in memory, unless the disk is full.
+    /// Waits while the thread [is behind](Shared::is_behind), unless the disk is full.
     pub(crate) fn catch_up(&self, shared: &Shared) -> io::Result<()> {
         let mut state = self.control.lock();
-        while state.failed.is_none() && !state.is_stalled && shared.layers() > MAX_LAYERS {
+        while state.failed.is_none() && !state.is_stalled && shared.is_behind() {
             state = self.control.wait(state);
         }
         drop(state);
@@ -201,6 +198,10 @@ impl Worker {
         let mut written = shared.written();
         let file = shared.file();
         file.check()?;
+        if let Some(layer) = index::retire_layer(self.indexing.as_ref(), *written, shared) {
+            self.retired.push(layer);
+            return Ok(Step::Worked);
+        }
         let has_garbage = file.number("compacted")?.unwrap_or(0) > shared.state().saved.cleaned;
         file.disk.set_shrinking(has_garbage);
         if let Err(error) = file.disk.flush() {
@@ -208,10 +209,10 @@ impl Worker {
         }
         // When space is short, leave it to the log, except for work that frees space or memory.
         let is_tight = file.disk.is_tight();
-        let may_index = !is_tight || has_garbage || shared.layers() > MAX_LAYERS;
+        let may_index = !is_tight || has_garbage || shared.is_behind();
         let step = if is_tight && clean::step(&mut self.cleaning, shared)? == Step::Worked
             || !is_tight && flush_early(&mut written, shared)?
-            || may_index && self.index(shared)?
+            || may_index && index::step(&mut self.indexing, shared)?
         {
             Step::Worked
         } else {
@@ -222,15 +223,6 @@ impl Worker {
         }
         self.report_waiting(step);
         Ok(step)
-    }
-
-    fn index(&mut self, shared: &Shared) -> io::Result<bool> {
-        let oldest = shared.oldest_layer();
-        let has_worked = index::step(&mut self.indexing, shared)?;
-        if !Arc::ptr_eq(&oldest, &shared.oldest_layer()) {
-            self.retired.push(oldest);
-        }
-        Ok(has_worked)
     }
 
     fn stall(&mut self, file: &File, error: io::Error) -> io::Result<Step> {

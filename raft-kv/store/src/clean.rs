@@ -74,7 +74,7 @@ pub(crate) fn step(progress: &mut Option<Cleaning>, shared: &Shared) -> io::Resu
     let (deleted, next) = delete_outdated(&file, cleaning)?;
     let written = file.disk.bytes_written() - before;
     file.bytes_cleaned.fetch_add(written, Relaxed);
-    shared.refresh(0)?;
+    shared.refresh()?;
     // Aim for the allowance, but speed up gradually.
     let count = deleted as u64 * allowance / written.max(allowance / 2);
     let count = usize::try_from(count).unwrap_or(MAX_STEP);

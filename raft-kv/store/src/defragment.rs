@@ -49,7 +49,7 @@ fn defragment(shared: &Shared) -> io::Result<()> {
     // Let long reads end before anything is held up.
     let written = shared.written();
     let have_ended = shared.file().readers.are_gone();
-    shared.refresh(0)?;
+    shared.refresh()?;
     drop(written);
     wait_for_reads(TIMEOUT, have_ended)?;
 
@@ -89,7 +89,7 @@ fn move_pages(shared: &Shared) -> io::Result<()> {
     file.disk.flush()?;
     let mut database = file.lock();
     let pending = Arc::new(shared.state().saved.pending());
-    shared.change_state(|state| state.with_saved(pending.clone(), 0));
+    shared.change_state(|state| state.with_saved(pending.clone()));
     let result = wait_for_reads(DRAIN_TIMEOUT, file.readers.are_gone());
     let result = result.and_then(|()| file.compact(&mut database));
     pending.resume(database.as_ref());

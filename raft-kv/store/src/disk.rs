@@ -8,18 +8,21 @@
 //! The store begins no transaction until the backlog is empty, which limits the backlog to one
 //! transaction.
 
+mod checksum_file;
 mod checksums;
 mod reserve;
 
 use std::collections::{HashMap, VecDeque};
 use std::io::{self, ErrorKind};
 use std::ops::Bound;
+use std::path::Path;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
 use std::sync::{Arc, Mutex, OnceLock, RwLock};
 
 use bytes::Bytes;
 use redb::{BackendError, StorageBackend};
 
+pub(crate) use self::checksum_file::SavedChecksums;
 use self::checksums::Checked;
 pub(crate) use self::reserve::Reserve;
 use crate::state::{lock, read, write};
@@ -87,6 +90,24 @@ impl Disk {
             is_read_only: true,
             ..Disk::new(file, Reserve::none())
         }
+    }
+
+    /// Prepares for a database that is about to open. It must verify all its pages, unless there are
+    /// `saved` checksums.
+    pub(crate) fn begin_with(&self, saved: Option<SavedChecksums>) {
+        self.file.begin_with(saved);
+    }
+
+    /// Saves the checksums beside the file `store` from now on. The database must be open.
+    pub(crate) fn keep_checksums(&self, store: &Path) {
+        // No write may be in progress.
+        let _backlog = lock(&self.backlog);
+        self.file.keep_checksums(store);
+    }
+
+    /// Empties the file of checksums, and saves no more.
+    pub(crate) fn discard_checksums(&self) {
+        self.file.discard_checksums();
     }
 
     /// Writes the backlog. If this succeeds, every committed transaction is durable.

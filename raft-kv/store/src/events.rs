@@ -107,7 +107,7 @@ impl View {
         }
         let mut found: Vec<Arc<Changes>> = Vec::new();
         let mut bytes = 0;
-        if from <= self.state.saved.indexed {
+        if from <= self.state.before_layers() {
             found = self.explain(self.saved_events(from, max_bytes))?;
             bytes = found.iter().map(|changes| changes.bytes()).sum();
         }
@@ -132,12 +132,12 @@ impl View {
     }
 
     /// Reads events from the file, without previous values: from revision `from` to the last
-    /// revision in the index. Stops after `max_bytes`, at the end of a revision.
+    /// revision before the layers. Stops after `max_bytes`, at the end of a revision.
     fn saved_events(&self, from: Revision, max_bytes: usize) -> io::Result<Vec<Arc<Changes>>> {
         let saved = &self.state.saved;
         let mut found: Vec<Changes> = Vec::new();
         let mut bytes = 0;
-        let range = (from, 0)..=(saved.indexed, u32::MAX);
+        let range = (from, 0)..=(self.state.before_layers(), u32::MAX);
         for entry in redb::ReadableTable::range(&saved.tables()?.changes, range).map_err(failed)? {
             let (place, record) = entry.map_err(failed)?;
             let (revision, _) = place.value();

@@ -177,6 +177,10 @@ impl Execution {
         let position = u32::try_from(self.events.len()).unwrap_or(u32::MAX);
         let place = (self.next_revision(), position);
         let event = self.state().write(place, key, kv, old_lease, prev_kv);
+        if self.events.is_empty() {
+            // Most commands have one change, and a `Vec` would make room for four.
+            self.events.reserve_exact(1);
+        }
         self.events.push(event);
     }
 
@@ -188,11 +192,10 @@ impl Execution {
         }
     }
 
-    /// Ends the command. Returns the size of its keys and values in bytes if it has changed a key,
-    /// and so has created a revision.
-    pub(crate) fn finish(mut self) -> Option<usize> {
+    /// Ends the command. Returns whether it has changed a key, and so has created a revision.
+    pub(crate) fn finish(mut self) -> bool {
         if self.events.is_empty() {
-            return None;
+            return false;
         }
         if !self.moved.is_empty() {
             let mut leases = write(&self.view.leases);
@@ -202,8 +205,7 @@ impl Execution {
             }
         }
         let events = std::mem::take(&mut self.events);
-        let bytes = events.iter().map(Event::bytes).sum();
         self.state().end_revision(self.next_revision(), events);
-        Some(bytes)
+        true
     }
 }

@@ -9,18 +9,18 @@ use std::sync::{Arc, OnceLock, RwLock, RwLockWriteGuard};
 
 use redb::backends::{FileBackend, InMemoryBackend};
 use redb::{
-    Builder, CompactionMode, Database, ReadTransaction, ReadableDatabase, WriteTransaction,
+    Builder, CompactionMode, Database, ReadTransaction, ReadableDatabase, RepairSession,
+    WriteTransaction,
 };
 use tokio::sync::watch;
 
 use crate::api::Revision;
-use crate::disk::{Backend, Disk, Reserve, is_full};
+use crate::counts::Counts;
+use crate::disk::{Backend, Disk, Reserve, SavedChecksums, is_full};
+use crate::memory::Memory;
 use crate::pins::Pins;
 use crate::state::{read, write};
 use crate::tables::{META, number};
-
-/// The size of the cache for the file, in bytes. Unit tests have none, so that they read the file.
-const CACHE: usize = if cfg!(test) { 0 } else { 512 << 20 };
 
 /// What to do about a damaged file.
 const REMEDY: &str = "The file is damaged and cannot be repaired. Check the disk. Then replace \
@@ -77,6 +77,10 @@ pub(crate) struct File {
     /// `None` if the database could not be opened again after a failed defragmentation.
     database: RwLock<Option<Database>>,
     pub(crate) disk: Arc<Disk>,
+    pub(crate) memory: Memory,
+    /// Whether saved checksums have made it unnecessary to read the whole file.
+    pub(crate) has_opened_quickly: bool,
+    pub(crate) counts: Counts,
     /// The path and a handle, unless the file is only in memory.
     location: Option<(PathBuf, fs::File)>,
     /// The number of bytes that cleaning has written.
@@ -89,11 +93,23 @@ pub(crate) struct File {
     pub(crate) status: Status,
 }
 
-fn open_database(disk: &Arc<Disk>) -> io::Result<Database> {
-    Builder::new()
-        // This verifies every page in use, which `Disk` relies on to detect later damage.
-        .set_check_integrity_on_open(true)
-        .set_cache_size(CACHE)
+/// Opens the database. Unless `disk` has `saved` checksums, this verifies every page in use, and
+/// `disk` computes their checksums as they are read.
+fn open_database(
+    disk: &Arc<Disk>,
+    memory: &Memory,
+    saved: Option<SavedChecksums>,
+) -> io::Result<Database> {
+    let mut builder = Builder::new();
+    if saved.is_some() {
+        // A repair may read pages of an unfinished transaction, whose checksums were not saved.
+        builder.set_repair_callback(RepairSession::abort);
+    } else {
+        builder.set_check_integrity_on_open(true);
+    }
+    disk.begin_with(saved);
+    builder
+        .set_cache_size(memory.page_bytes)
         .create_with_backend(Backend(disk.clone()))
         .map_err(failed)
 }
@@ -105,40 +121,61 @@ fn closed() -> io::Error {
 impl File {
     /// Opens the database at `at`, or creates one if that file is empty. `path` is the name that
     /// the file has, or will have when it is complete.
-    pub(crate) fn open(at: &Path, path: &Path, status: Status) -> io::Result<File> {
-        let (handle, disk) = match OpenOptions::new().read(true).write(true).open(at) {
-            Err(error) if error.kind() == ErrorKind::ReadOnlyFilesystem => {
-                let file = fs::File::open(at)?;
-                (file.try_clone()?, Disk::read_only(FileBackend::new(file)))
-            }
-            file => {
-                let (file, reserve) = (file?, Reserve::beside(path));
-                (
-                    file.try_clone()?,
-                    Disk::new(FileBackend::new(file), reserve),
-                )
-            }
+    pub(crate) fn open(at: &Path, path: &Path, memory: Memory, status: Status) -> io::Result<File> {
+        let open = |saved| {
+            let (handle, disk) = match OpenOptions::new().read(true).write(true).open(at) {
+                Err(error) if error.kind() == ErrorKind::ReadOnlyFilesystem => {
+                    let file = fs::File::open(at)?;
+                    (file.try_clone()?, Disk::read_only(FileBackend::new(file)))
+                }
+                file => {
+                    let (file, reserve) = (file?, Reserve::beside(path));
+                    (
+                        file.try_clone()?,
+                        Disk::new(FileBackend::new(file), reserve),
+                    )
+                }
+            };
+            let mut file = File::on(disk, saved, memory, status.clone())?;
+            file.location = Some((path.to_owned(), handle));
+            Ok(file)
         };
-        let mut file = File::on(disk, status)?;
-        file.location = Some((path.to_owned(), handle));
-        Ok(file)
+        // Whatever keeps the file from opening quickly, only a full check can say if it is damage.
+        let quick = SavedChecksums::read(at).and_then(|saved| open(Some(saved)).ok());
+        quick.map_or_else(|| open(None), Ok)
     }
 
-    pub(crate) fn in_memory(status: Status) -> io::Result<File> {
-        File::on(Disk::new(InMemoryBackend::new(), Reserve::none()), status)
+    pub(crate) fn in_memory(memory: Memory, status: Status) -> io::Result<File> {
+        let disk = Disk::new(InMemoryBackend::new(), Reserve::none());
+        File::on(disk, None, memory, status)
     }
 
-    pub(crate) fn on(disk: Disk, status: Status) -> io::Result<File> {
+    pub(crate) fn on(
+        disk: Disk,
+        saved: Option<SavedChecksums>,
+        memory: Memory,
+        status: Status,
+    ) -> io::Result<File> {
         let disk = Arc::new(disk);
         Ok(File {
-            database: RwLock::new(Some(open_database(&disk)?)),
+            has_opened_quickly: saved.is_some(),
+            database: RwLock::new(Some(open_database(&disk, &memory, saved)?)),
             disk,
+            memory,
+            counts: Counts::default(),
             location: None,
             bytes_cleaned: AtomicU64::new(0),
             readers: Pins::default(),
             images: Pins::default(),
             status,
         })
+    }
+
+    /// Saves the checksums beside the file from now on. The file must have its final name.
+    pub(crate) fn keep_checksums(&self) {
+        if let Some(path) = self.path() {
+            self.disk.keep_checksums(path);
+        }
     }
 
     /// `None` if the file is only in memory.
@@ -178,6 +215,9 @@ impl File {
         // Use a two-phase commit. With a one-phase commit, a damaged file might open without an
         // error and silently lose its last transaction.
         txn.set_two_phase_commit(true);
+        // Record which pages are free, so that opening need not read the whole file to find out.
+        // That record takes space too.
+        txn.set_quick_repair(!self.disk.is_tight());
         Ok(txn)
     }
 
@@ -208,10 +248,11 @@ impl File {
         });
         if result.is_err() && self.disk.read_error().is_none() {
             // After an I/O error, a database works again only when it is reopened.
-            match open_database(&self.disk) {
+            match open_database(&self.disk, &self.memory, None) {
                 Ok(reopened) => *database = Some(reopened),
                 Err(error) => return Err(self.set_damaged(&error.to_string())),
             }
+            self.keep_checksums();
         }
         result
     }
@@ -246,6 +287,8 @@ impl File {
         let damage = self.status.damage.get_or_init(|| {
             let damage = self.name(&io::Error::new(ErrorKind::InvalidData, cause));
             tracing::error!("{damage}");
+            // The next start then checks the whole file, and refuses it.
+            self.disk.discard_checksums();
             damage.to_string()
         });
         io::Error::new(ErrorKind::InvalidData, damage.clone())

@@ -18,6 +18,7 @@ use crate::api::{LeaseId, Revision};
 use crate::file::{File, failed};
 use crate::layer::Place;
 use crate::record;
+use crate::run::Run;
 use crate::snapshot::MAGIC;
 use crate::state::{SharedLayer, read};
 use crate::store::Store;
@@ -34,7 +35,8 @@ pub(crate) struct Image {
     leases: Vec<(LeaseId, i64)>,
     extras: Arc<BTreeMap<String, Bytes>>,
     /// The changes up to this revision are read from the file, and later ones from the layers.
-    indexed: Revision,
+    before_layers: Revision,
+    runs: Arc<[Arc<Run>]>,
     layers: Vec<SharedLayer>,
     file: Arc<File>,
     /// The revision from which the history is needed. Cleaning stops there while this exists.
@@ -49,7 +51,8 @@ impl Image {
             compacted: view.compacted,
             leases: read(&view.leases).times(),
             extras: view.extras,
-            indexed: view.state.saved.indexed,
+            before_layers: view.state.before_layers(),
+            runs: view.state.runs,
             layers: view.state.layers,
             file: store.file.clone(),
             kept: store.file.images.add(view.compacted.unwrap_or(0)),
@@ -80,7 +83,7 @@ impl Image {
         let saved = Saved::read(&self.file)?;
         let tables = saved.tables()?;
         let mut bytes = 0;
-        let rest = tables.changes.range(from..=(self.indexed, u32::MAX));
+        let rest = tables.changes.range(from..=(self.before_layers, u32::MAX));
         for entry in rest.map_err(failed)? {
             let (place, record) = entry.map_err(failed)?;
             let (place, record) = (place.value(), record.value());
@@ -90,10 +93,11 @@ impl Image {
             bytes += record.len();
             if place.0 < *self.kept && saved.cleaned < *self.kept {
                 let (key, kv) = record::decode(record, place.0)?;
-                if kv.is_none()
-                    || self.find_in_layers(&key).is_some()
-                    || tables.find(&key, *self.kept)? != Some(place)
-                {
+                let last = match self.find_in_memory(&key) {
+                    Some(last) => Some(last),
+                    None => tables.find(&key, *self.kept)?,
+                };
+                if kv.is_none() || last != Some(place) {
                     continue;
                 }
             }
@@ -110,7 +114,7 @@ impl Image {
             for (position, event) in (0..).zip(&changes.events) {
                 let (key, place) = (&event.kv.key, (changes.revision, position));
                 let kv = Some(&event.kv).filter(|_| !event.is_delete);
-                if place.0 >= *self.kept || kv.is_some() && self.find_in_layers(key) == Some(place)
+                if place.0 >= *self.kept || kv.is_some() && self.find_in_memory(key) == Some(place)
                 {
                     record::encode(key, kv, &mut record);
                     write_change(to, place, &record)?;
@@ -120,10 +124,13 @@ impl Image {
         Ok(())
     }
 
-    /// Finds the last change to a key up to the compacted revision, if it is in a layer.
-    fn find_in_layers(&self, key: &[u8]) -> Option<Place> {
+    /// Finds the last change to a key up to the compacted revision, if it is in a layer or a run.
+    fn find_in_memory(&self, key: &[u8]) -> Option<Place> {
         let mut layers = self.layers.iter().rev();
-        layers.find_map(|layer| Some(read(layer).get(key, *self.kept)?.place))
+        let mut runs = self.runs.iter().rev();
+        layers
+            .find_map(|layer| Some(read(layer).get(key, *self.kept)?.place))
+            .or_else(|| runs.find_map(|run| Some(run.get(key, *self.kept)?.place())))
     }
 }
 

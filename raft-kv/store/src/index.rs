@@ -1,23 +1,23 @@
 //! Writes the index, which consists of the tables that find changes by key. This happens in the
-//! background, one layer at a time. A layer is a batch of recent changes in memory.
+//! background. Layers that are in the file are collected in a [run](crate::run), and the run is
+//! indexed when it is full.
 //!
-//! Readers keep using a layer until it is completely indexed. If a crash interrupts the indexing,
-//! the store loads the layer's changes into memory again, and indexes them from the beginning. So
-//! it must be harmless to write part of the index twice.
+//! Readers keep using a run until it is completely indexed. If a crash interrupts the indexing, the
+//! store builds the run again, and indexes it from the beginning. So it must be harmless to write
+//! part of the index twice.
 
 use std::io;
 use std::ops::Bound;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-use bytes::Bytes;
 use redb::{ReadableTable, WriteTransaction};
 
 use crate::api::Revision;
 use crate::file::failed;
-use crate::layer::Version;
 use crate::reader::Shared;
-use crate::state::{SharedLayer, read};
+use crate::run::{Entry, Run, Versions};
+use crate::state::{SharedLayer, State, read};
 use crate::summary;
 use crate::tables::{ATTACHED, CURRENT, LEASES, META, PAST, number, put_number};
 
@@ -29,132 +29,145 @@ const STEP: usize = 5_000;
 /// page that it changes.
 const SMALL_STEP: usize = 100;
 
-/// A layer whose index is being written, and the last key written so far.
-pub(crate) struct Indexing {
-    layer: SharedLayer,
-    last_key: Bytes,
+/// The oldest run is being indexed, and this is the last key written so far.
+pub(crate) struct Indexing(Vec<u8>);
+
+/// Moves the oldest layer to a run, if it is complete and its changes are among those `written` to
+/// the file. Returns that layer.
+pub(crate) fn retire_layer(
+    progress: Option<&Indexing>,
+    written: Revision,
+    shared: &Shared,
+) -> Option<SharedLayer> {
+    let state = shared.state();
+    let [layer, _, ..] = &state.layers[..] else {
+        return None;
+    };
+    if read(layer).end() > Some(written) {
+        return None;
+    }
+    let (mut runs, run) = (state.runs.to_vec(), Run::of(&read(layer)));
+    let is_last_begun = progress.is_some() && runs.len() == 1;
+    match runs.last_mut() {
+        Some(last) if !is_last_begun && !last.is_full(state.memory()) => {
+            *last = Arc::new(last.merge(&run));
+        }
+        _ => runs.push(Arc::new(run)),
+    }
+    // Commands may have begun new layers meanwhile.
+    shared.change_state(|state| State {
+        saved: state.saved.clone(),
+        runs: runs.into(),
+        layers: state.layers[1..].to_vec(),
+    });
+    Some(layer.clone())
 }
 
 /// Writes the next part of the index. Returns whether it wrote anything.
 pub(crate) fn step(progress: &mut Option<Indexing>, shared: &Shared) -> io::Result<bool> {
     let view = shared.view();
     let state = view.state;
-    let [layer, _, ..] = &state.layers[..] else {
+    let Some((run, end)) = state.runs.first().and_then(|it| Some((it, it.end()?))) else {
         return Ok(false);
     };
-    // Resume where the previous step stopped, if that step was for the same layer.
-    let begun = progress
-        .take()
-        .filter(|begun| Arc::ptr_eq(&begun.layer, layer));
-    let from = match &begun {
-        Some(begun) => Bound::Excluded(&begun.last_key[..]),
-        None => Bound::Unbounded,
-    };
-
-    let contents = read(layer);
-    let Some(end) = contents.changes.last().map(|last| last.revision) else {
+    // Compacted changes can be deleted only after they are indexed.
+    let is_compacted = view.compacted > Some(state.saved.indexed);
+    if !is_compacted && state.runs.len() == 1 && !run.is_full(state.memory()) {
         return Ok(false);
-    };
+    }
     let file = &state.saved.file;
     if file.number("revision")?.unwrap_or(1) < end {
-        // The changes themselves must be in the file first.
+        // The changes themselves must be saved first.
         return Ok(false);
     }
     let saved_compaction = file.number("compacted")?;
     if view.compacted > saved_compaction && saved_compaction <= Some(state.saved.indexed) {
         // Only a saved compaction lets the index omit changes, so wait for the save. An earlier
-        // compaction that needs this layer does not wait.
+        // compaction that needs this run does not wait.
         return Ok(false);
     }
     let txn = file.begin_write()?;
     let mut meta = txn.open_table(META).map_err(failed)?;
-    let keys = contents
-        .keys
-        .range::<[u8], _>((from, Bound::Unbounded))
-        .take(if file.disk.is_tight() {
-            SMALL_STEP
-        } else {
-            STEP
-        });
+    let from = progress.as_ref().map(|Indexing(key)| &key[..]);
+    let rest = run.versions_from(from.map_or(Bound::Unbounded, Bound::Excluded));
+    let count = if file.disk.is_tight() {
+        SMALL_STEP
+    } else {
+        STEP
+    };
+    let keys = rest.clone().take(count);
     write_attached(&txn, keys.clone())?;
     let may_omit = shared.may_omit_compacted.load(Ordering::SeqCst);
     let compacted = number(&meta, "compacted")?.filter(|_| may_omit);
-    let last = write_index(&txn, keys, compacted)?;
-    // `reached` is an upper bound for the revisions in the index, so it must not decrease. `end`
-    // can be lower than `reached`: a restart rebuilds the layers, and a rebuilt layer may end at an
-    // earlier revision than the original one.
+    write_index(&txn, keys, compacted)?;
+    let last = rest.skip(count - 1).map(|(key, _)| key.to_vec()).next();
+    // `reached` is an upper bound for the revisions in the index, so it must not decrease.
     let reached = number(&meta, "reached")?.unwrap_or(1).max(end);
     put_number(&mut meta, "reached", reached)?;
     if last.is_none() {
-        summary::write(&txn, contents.keys.values())?;
+        summary::write(&txn, run)?;
         let bytes = number(&meta, "bytes")?.unwrap_or(0);
-        let added = Revision::try_from(contents.bytes).unwrap_or(Revision::MAX);
+        let added = Revision::try_from(run.bytes).unwrap_or(Revision::MAX);
         put_number(&mut meta, "bytes", bytes.saturating_add(added))?;
         put_number(&mut meta, "indexed", end)?;
     }
     drop(meta);
     txn.commit().map_err(failed)?;
-    shared.refresh(usize::from(last.is_none()))?;
-    *progress = last.map(|last_key| Indexing {
-        layer: layer.clone(),
-        last_key,
-    });
+    shared.refresh()?;
+    *progress = last.map(Indexing);
     Ok(true)
 }
 
-/// Indexes the changes to each key, and returns the last key. The keys are sorted, so many of them
-/// share a B-tree page, which is then written only once.
+/// Indexes the changes to each key. The keys are sorted, so many of them share a B-tree page,
+/// which is then written only once.
 ///
 /// Omits the changes that were overwritten by the revision `compacted`. Nobody can read them, and
 /// indexing them would grow the file just before cleaning deletes them.
 pub(crate) fn write_index<'a>(
     txn: &WriteTransaction,
-    keys: impl Iterator<Item = (&'a Bytes, &'a Vec<Version>)>,
+    keys: impl Iterator<Item = Versions<'a>>,
     compacted: Option<Revision>,
-) -> io::Result<Option<Bytes>> {
+) -> io::Result<()> {
     let mut current = txn.open_table(CURRENT).map_err(failed)?;
     let mut past = txn.open_table(PAST).map_err(failed)?;
-    let mut last_key = None;
     for (key, versions) in keys {
-        last_key = Some(key);
         let Some(last) = versions.last() else {
             continue;
         };
-        let replaced = match &last.kv {
-            Some(_) => current.insert(&key[..], last.place),
-            None => current.remove(&key[..]),
+        let replaced = if last.is_delete {
+            current.remove(key)
+        } else {
+            current.insert(key, last.place())
         };
         let replaced = replaced.map_err(failed)?.map(|place| place.value());
-        let replaced = replaced.filter(|place| *place != last.place);
+        let replaced = replaced.filter(|place| *place != last.place());
         let earlier = versions.windows(2);
-        let earlier = earlier.filter(|pair| Some(pair[1].place.0) > compacted);
-        let earlier = earlier.map(|pair| pair[0].place);
-        let deletion = last.kv.is_none().then_some(last.place);
+        let earlier = earlier.filter(|pair| Some(pair[1].revision) > compacted);
+        let earlier = earlier.map(|pair| pair[0].place());
+        let deletion = last.is_delete.then_some(last.place());
         for (revision, position) in replaced.into_iter().chain(earlier).chain(deletion) {
-            past.insert((&key[..], revision), position)
-                .map_err(failed)?;
+            past.insert((key, revision), position).map_err(failed)?;
         }
     }
-    Ok(last_key.cloned())
+    Ok(())
 }
 
 /// Records which keys are attached to the leases that still exist.
 pub(crate) fn write_attached<'a>(
     txn: &WriteTransaction,
-    keys: impl Iterator<Item = (&'a Bytes, &'a Vec<Version>)>,
+    keys: impl Iterator<Item = Versions<'a>>,
 ) -> io::Result<()> {
     let mut attached = txn.open_table(ATTACHED).map_err(failed)?;
     let leases = txn.open_table(LEASES).map_err(failed)?;
     for (key, versions) in keys {
-        let last = versions.last().and_then(|last| last.kv.as_ref());
-        let lease = last.map_or(0, |kv| kv.lease);
-        for Version { old_lease, .. } in versions {
+        let lease = versions.last().map_or(0, |last| last.lease);
+        for Entry { old_lease, .. } in versions {
             if *old_lease != 0 && *old_lease != lease {
-                attached.remove((*old_lease, &key[..])).map_err(failed)?;
+                attached.remove((*old_lease, key)).map_err(failed)?;
             }
         }
         if lease != 0 && leases.get(lease).map_err(failed)?.is_some() {
-            attached.insert((lease, &key[..]), ()).map_err(failed)?;
+            attached.insert((lease, key), ()).map_err(failed)?;
         }
     }
     Ok(())
@@ -211,6 +224,7 @@ mod tests {
         store.commit().expect("the store is in memory");
         // The background thread may run at this point, between the commit and the save.
         let written = store.shared.written();
+        while retire_layer(None, *written, &store.shared).is_some() {}
         while step(&mut None, &store.shared).expect("the store is in memory") {}
         drop(written);
         assert_eq!(store.shared.state().saved.indexed, 1);

@@ -1,4 +1,4 @@
-//! Layers: batches of recent changes, which stay in memory until they are indexed in the file.
+//! Layers: batches of recent changes, which stay in memory until they are written to the file.
 
 use std::collections::BTreeMap;
 use std::ops::Bound;
@@ -7,12 +7,10 @@ use std::sync::Arc;
 use bytes::Bytes;
 
 use crate::api::{Event, KeyValue, Keys, LeaseId, Revision};
+use crate::memory::Memory;
 
-/// A layer is full when its keys and values take up this many bytes.
-const MAX_BYTES: usize = 32 << 20;
-
-/// A layer is also full when it keeps this many bytes of previous values for watchers.
-const MAX_PREVIOUS_BYTES: usize = 64 << 20;
+/// About how many bytes of a layer a change takes, apart from its key and its values.
+const OVERHEAD: usize = size_of::<Event>() + size_of::<Version>() + 160;
 
 /// The maximum total size of the previous values kept for one revision, in bytes. A single command
 /// may delete all keys, and their values may not fit in memory at once.
@@ -79,8 +77,8 @@ pub(crate) struct Layer {
     pub(crate) changes: Vec<Arc<Changes>>,
     /// The size of the changed keys and values.
     pub(crate) bytes: usize,
-    /// The size of the previous values that the changes contain.
-    previous_bytes: usize,
+    /// The memory that the changes take besides, including their previous values, in bytes.
+    other_bytes: usize,
 }
 
 impl Layer {
@@ -108,15 +106,20 @@ impl Layer {
     /// Adds the changes of a revision, after [`write`](Layer::write) has added their versions.
     pub(crate) fn end_revision(&mut self, changes: Changes) {
         let previous = changes.events.iter().filter_map(|it| it.prev_kv.as_ref());
-        self.previous_bytes += previous.map(|kv| kv.value.len()).sum::<usize>();
+        self.other_bytes += previous.map(|kv| kv.value.len()).sum::<usize>();
+        self.other_bytes += changes.events.len() * OVERHEAD;
         self.changes.push(Arc::new(changes));
     }
 
     /// Whether new changes should go to another layer.
-    pub(crate) fn is_full(&self, revisions: usize) -> bool {
-        self.changes.len() >= revisions
-            || self.bytes >= MAX_BYTES
-            || self.previous_bytes >= MAX_PREVIOUS_BYTES
+    pub(crate) fn is_full(&self, memory: &Memory) -> bool {
+        self.changes.len() >= memory.layer_revisions
+            || self.bytes + self.other_bytes >= memory.layer_bytes
+    }
+
+    /// The last revision, unless the layer is empty.
+    pub(crate) fn end(&self) -> Option<Revision> {
+        self.changes.last().map(|last| last.revision)
     }
 
     /// The changes from a revision on.
@@ -177,7 +180,7 @@ mod tests {
         let value = Bytes::from(vec![0; 1 << 20]);
         let mut layer = Layer::default();
         let mut deleted = 0;
-        while !layer.is_full(1000) {
+        while !layer.is_full(&Memory::new(1 << 30)) {
             deleted += 1;
             let prev_kv = KeyValue {
                 value: value.clone(),
@@ -193,6 +196,6 @@ mod tests {
                 events: vec![event],
             });
         }
-        assert_eq!(deleted, 64);
+        assert_eq!(deleted, 4);
     }
 }

@@ -26,9 +26,10 @@
 //!
 //! 1. [`Store::apply`] adds it to the newest layer. A layer is a batch of recent changes in memory.
 //! 2. [`Store::commit`] makes it visible to [`Reader`]s.
-//! 3. [`Store::save`] appends it to the table of changes in the file.
-//! 4. When the layer is full, a background thread adds its keys to the index in the file. Then the
-//!    layer is dropped.
+//! 3. [`Store::save`] appends it to the table of changes in the file. A background thread does so
+//!    earlier if the layer is full. It then adds the layer's keys to a run, a sorted list in memory,
+//!    and drops the layer.
+//! 4. When the run is full, this thread adds its keys to the index in the file, and drops the run.
 //! 5. After a compaction, this thread deletes the changes that nobody can read any more.
 //!    [`Reader::defragment`] returns their space to the file system.
 //!
@@ -44,6 +45,7 @@ mod background;
 mod budget;
 mod check;
 mod clean;
+mod counts;
 mod defragment;
 mod disk;
 mod events;
@@ -55,13 +57,16 @@ mod layer;
 mod lease;
 mod limits;
 mod machine;
+mod memory;
 mod open;
 mod pins;
 mod range;
 pub mod reader;
 mod recent;
 mod record;
+mod run;
 mod save;
+mod scan;
 mod snapshot;
 mod state;
 pub mod store;
@@ -72,6 +77,8 @@ mod txn;
 
 pub use layer::Changes;
 pub use lease::Lease;
+pub use memory::DEFAULT_CACHE_BYTES;
 pub use reader::{Reader, View};
+pub use recent::Retention;
 pub use snapshot::{bump_revision, snapshot_revision};
 pub use store::{CLUSTER_VERSION, Store};

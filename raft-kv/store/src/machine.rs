@@ -8,7 +8,6 @@ use std::sync::atomic::Ordering;
 use raft_node::{Image, Machine};
 
 use crate::api::{Command, Outcome};
-use crate::background::MAX_LAYERS;
 use crate::image;
 use crate::store::{CLUSTER_VERSION, Store};
 
@@ -65,9 +64,9 @@ impl Machine for Store {
     // ANCHOR_END: machine
 
     /// The store needs a save before it can free the disk space of compacted changes, or the memory
-    /// of full layers.
+    /// of full runs.
     fn wants_save(&self) -> bool {
-        self.compacted != self.saved_compaction || self.shared.layers() > MAX_LAYERS
+        self.compacted != self.saved_compaction || self.shared.is_behind()
     }
 
     fn restore_over(self, from: &mut dyn Read) -> io::Result<Self> {

@@ -5,23 +5,26 @@ use std::io;
 use std::path::Path;
 use std::sync::{Arc, RwLock};
 
+use bytes::Bytes;
 use redb::{Database, ReadableTable};
 
 use crate::api::LeaseId;
 use crate::file::{File, Status, failed, named, rename};
-use crate::layer::{Place, Previous};
+use crate::layer::Place;
 use crate::lease::Leases;
+use crate::memory::Memory;
 use crate::reader::{Shared, View};
 use crate::record;
+use crate::run::{Run, RunBuilder};
 use crate::snapshot::RESTORING;
-use crate::state::{State, read};
+use crate::state::State;
 use crate::store::Store;
 use crate::tables::{
     ATTACHED, CHANGES, EXTRAS, FORMAT, LEASES, META, Saved, create_tables, number,
 };
 
-/// The default number of revisions in a layer.
-const LAYER_SIZE: usize = 100_000;
+/// The name of the store's file in a directory.
+const NAME: &str = "store.redb";
 
 /// Creates an empty database. After a crash, the file is either complete or does not exist.
 fn create_file(path: &Path) -> io::Result<()> {
@@ -36,13 +39,13 @@ fn create_file(path: &Path) -> io::Result<()> {
     create().inspect_err(|_| _ = fs::remove_file(&unfinished))
 }
 
-fn open_existing(path: &Path) -> io::Result<File> {
+fn open_existing(path: &Path, memory: Memory) -> io::Result<File> {
     // The database would take an empty file for a new one.
     if fs::metadata(path)?.len() == 0 {
         let message = "the file is empty";
         return Err(io::Error::new(io::ErrorKind::InvalidData, message));
     }
-    File::open(path, path, Status::default())
+    File::open(path, path, memory, Status::default())
 }
 
 /// Whether a file is a new database, or that of a store.
@@ -52,7 +55,7 @@ fn is_ours(file: &File) -> io::Result<bool> {
         return Ok(true);
     }
     let Ok(meta) = txn.open_table(META) else {
-        return Ok(false);
+        return file.check().map(|()| false);
     };
     let format = meta.get("format").map_err(failed)?;
     Ok(format.is_some_and(|format| format.value() == FORMAT))
@@ -62,7 +65,18 @@ impl Store {
     /// Opens or creates the store in the file `store.redb` of a directory.
     pub fn open(directory: &Path) -> io::Result<Store> {
         fs::create_dir_all(directory)?;
-        Store::open_file(&directory.join("store.redb"))
+        Store::open_file(&directory.join(NAME))
+    }
+
+    /// Opens or creates a store like [`open`](Store::open), with about `cache_bytes` of memory for
+    /// pages of the file and for recent changes. The default is
+    /// [`DEFAULT_CACHE_BYTES`](crate::DEFAULT_CACHE_BYTES).
+    ///
+    /// Leases and answers take memory besides. So does a single large command until it is written
+    /// to the file, and so do all changes while the disk is full.
+    pub fn open_with_cache(directory: &Path, cache_bytes: usize) -> io::Result<Store> {
+        fs::create_dir_all(directory)?;
+        Store::open_within(&directory.join(NAME), Memory::new(cache_bytes))
     }
 
     /// Opens or creates a store in a file.
@@ -70,18 +84,22 @@ impl Store {
     /// The file stays locked until this store and all its [`View`]s are dropped. An existing file
     /// opens even if its disk is full or read-only.
     pub fn open_file(path: &Path) -> io::Result<Store> {
-        Store::open_with(path, LAYER_SIZE)
+        Store::open_within(path, Memory::default())
     }
 
     /// Opens or creates a store in a file, like [`open_file`](Store::open_file). The store has an
     /// index for finding changes by key. It updates this index in the background after every
-    /// `layer_size` revisions, or earlier if the values are large. A larger `layer_size` makes the
-    /// index cheaper to write, but the store then needs more memory and takes longer to open.
+    /// `layer_size` revisions, or earlier if the changes are large. A larger `layer_size` makes the
+    /// index cheaper to write, but the store then takes longer to open.
     pub fn open_with(path: &Path, layer_size: usize) -> io::Result<Store> {
+        Store::open_within(path, Memory::default().with_run_revisions(layer_size))
+    }
+
+    fn open_within(path: &Path, memory: Memory) -> io::Result<Store> {
         if !path.exists() {
             create_file(path).map_err(|error| named(path, &error))?;
         }
-        let file = Arc::new(open_existing(path).map_err(|error| named(path, &error))?);
+        let file = Arc::new(open_existing(path, memory).map_err(|error| named(path, &error))?);
         if !is_ours(&file).map_err(|error| file.explain(&error))? {
             let path = path.display();
             let message = format!("{path}: this is the database of another program");
@@ -89,7 +107,8 @@ impl Store {
         }
         // The store is locked now, so this can only be left over from a crash.
         let _ = fs::remove_file(path.with_extension(RESTORING));
-        Store::from_file(&file, layer_size).map_err(|error| file.explain(&error))
+        file.keep_checksums();
+        Store::from_file(&file).map_err(|error| file.explain(&error))
     }
 
     /// Creates a store that is only in memory.
@@ -98,11 +117,12 @@ impl Store {
     ///
     /// If there is not enough memory, or if a thread cannot be started.
     pub fn in_memory() -> Store {
-        let open = || Store::from_file(&Arc::new(File::in_memory(Status::default())?), LAYER_SIZE);
-        open().expect("there is memory for an empty store")
+        let file = File::in_memory(Memory::default(), Status::default());
+        let store = file.and_then(|file| Store::from_file(&Arc::new(file)));
+        store.expect("there is memory for an empty store")
     }
 
-    pub(crate) fn from_file(file: &Arc<File>, layer_size: usize) -> io::Result<Store> {
+    pub(crate) fn from_file(file: &Arc<File>) -> io::Result<Store> {
         let is_new = file
             .begin_read()?
             .list_tables()
@@ -121,12 +141,16 @@ impl Store {
             }
         }
         forget_unsaved(file)?;
+        if !file.has_opened_quickly {
+            // Only a commit records the free pages, which the next start needs to be quick.
+            file.begin_write()?.commit().map_err(failed)?;
+        }
         let note = {
             let meta = file.begin_read()?.open_table(META).map_err(failed)?;
             let note = meta.get("note").map_err(failed)?;
             note.map(|note| note.value().to_vec())
         };
-        Store::start(Arc::new(Shared::new(view(file, layer_size)?)), note)
+        Store::start(Arc::new(Shared::new(view(file)?)), note)
     }
 }
 
@@ -152,7 +176,7 @@ fn forget_unsaved(file: &File) -> io::Result<()> {
 }
 
 /// Reads the state in a file.
-pub(crate) fn view(file: &Arc<File>, layer_size: usize) -> io::Result<View> {
+pub(crate) fn view(file: &Arc<File>) -> io::Result<View> {
     let txn = file.begin_read()?;
     let meta = txn.open_table(META).map_err(failed)?;
     let extras = txn.open_table(EXTRAS).map_err(failed)?;
@@ -160,53 +184,34 @@ pub(crate) fn view(file: &Arc<File>, layer_size: usize) -> io::Result<View> {
         let (name, bytes) = entry.map_err(failed)?;
         Ok((name.value().to_owned(), bytes.value().to_vec().into()))
     });
-    let mut state = State::new(Saved::read(file)?, layer_size);
-    replay(&mut state)?;
-    let compacted = number(&meta, "compacted")?;
-    if compacted > Some(state.saved.indexed) {
-        // Compacted changes are deleted only once they are indexed, and the newest layer never is.
-        state.begin_layer();
-    }
+    let saved = Saved::read(file)?;
+    let run = not_indexed(&saved)?;
+    let state = State::new(saved, run);
     Ok(View {
         revision: number(&meta, "revision")?.unwrap_or(1),
-        compacted,
+        compacted: number(&meta, "compacted")?,
         extras: Arc::new(extras.collect::<io::Result<_>>()?),
         leases: Arc::new(RwLock::new(leases(&state)?)),
         state,
     })
 }
 
-/// Reads into memory the changes that are not in the index yet.
-fn replay(state: &mut State) -> io::Result<()> {
-    let saved = state.saved.clone();
+/// Reads the changes that are not in the index yet.
+fn not_indexed(saved: &Saved) -> io::Result<Run> {
     let first: Place = (saved.indexed + 1, 0);
-    let (mut revision, mut events) = (first.0, Vec::new());
-    let mut kept = Previous::default();
+    let mut run = RunBuilder::default();
     for change in saved.tables()?.changes.range(first..).map_err(failed)? {
         let (place, record) = change.map_err(failed)?;
-        let place = place.value();
-        if place.0 != revision {
-            state.end_revision(revision, std::mem::take(&mut events));
-            state.begin_layer_if_due();
-            revision = place.0;
-            kept = Previous::default();
-        }
-        let (key, kv) = record::decode(record.value(), revision)?;
-        // After a crash, a partly written index may already contain this change, so the key's
-        // newest state may not be the state before the change. Read the key at the previous
-        // revision instead.
-        let (previous, has_value) = state.get_or_summary(&key, revision - 1)?;
-        let old_lease = previous.as_ref().map_or(0, |kv| kv.lease);
-        let previous = previous.filter(|_| has_value);
-        let previous = previous.and_then(|kv| kept.keep(kv));
-        events.push(state.write(place, key, kv, old_lease, previous));
+        let (key, kv) = record::decode(record.value(), place.value().0)?;
+        // The old lease is not needed, because `forget_detached` has removed the key from it by the
+        // time that the run is indexed.
+        run.add(place.value(), &key, kv.as_ref(), 0);
     }
-    state.end_revision(revision, events);
-    Ok(())
+    Ok(run.finish())
 }
 
 /// Deletes outdated attachments of keys to leases. Such attachments remain after a snapshot is
-/// restored, and in files written by earlier versions of this program.
+/// restored, and until the change that has detached the key is indexed.
 fn forget_detached(file: &File, detached: &[(LeaseId, Vec<u8>)]) -> io::Result<()> {
     if detached.is_empty() {
         return Ok(());
@@ -238,20 +243,17 @@ fn leases(state: &State) -> io::Result<Leases> {
     for entry in attached.iter().map_err(failed)? {
         let (attached, _) = entry.map_err(failed)?;
         let (id, key) = attached.value();
-        match state.get(key, i64::MAX)?.filter(|kv| kv.lease == id) {
+        let (kv, _) = state.get_or_summary(&Bytes::copy_from_slice(key), i64::MAX)?;
+        match kv.filter(|kv| kv.lease == id) {
             Some(kv) => leases.attach(id, &kv.key),
             None => detached.push((id, key.to_vec())),
         }
     }
     forget_detached(&state.saved.file, &detached)?;
-    for layer in &state.layers {
-        for (key, versions) in &read(layer).keys {
-            let last = versions.last().and_then(|last| last.kv.as_ref());
-            let has_lease = last.is_some_and(|kv| kv.lease != 0);
-            // A later layer may have changed the key's lease.
-            if has_lease && let Some(kv) = state.get(key, i64::MAX)? {
-                leases.attach(kv.lease, key);
-            }
+    // A state that was just read has at most one run.
+    for (key, versions) in state.runs.iter().flat_map(|run| run.versions()) {
+        if let Some(last) = versions.last().filter(|last| last.lease != 0) {
+            leases.attach(last.lease, &Bytes::copy_from_slice(key));
         }
     }
     Ok(leases)

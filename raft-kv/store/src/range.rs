@@ -2,13 +2,15 @@
 
 use std::cmp::Ordering;
 use std::io;
+use std::ops::ControlFlow;
 
 use bytes::Bytes;
 
 use crate::api::{Error, Found, KeyValue, Keys, Range, Revision, SortBy};
 use crate::budget::{self, Budget};
 use crate::reader::View;
-use crate::state::{Item, State};
+use crate::scan::Item;
+use crate::state::State;
 
 impl Keys {
     /// A single key.
@@ -66,6 +68,11 @@ impl Range {
         limits != [0; 4]
     }
 
+    /// Whether the keys have to be read before the result can be chosen.
+    fn needs_record(&self) -> bool {
+        self.sort_by != SortBy::Key || self.has_filter()
+    }
+
     fn passes(&self, kv: &KeyValue) -> bool {
         let within =
             |revision, min, max| (min == 0 || revision >= min) && (max == 0 || revision <= max);
@@ -95,26 +102,82 @@ impl View {
             Ok(at) => at.unwrap_or(self.revision),
             Err(error) => return Ok(Err(error)),
         };
+        self.explain(self.first_keys(range, at, max_bytes)).map(Ok)
+    }
+
+    fn first_keys(
+        &self,
+        range: &Range,
+        at: Revision,
+        max_bytes: usize,
+    ) -> io::Result<(Vec<KeyValue>, bool)> {
         let limit = usize::try_from(range.limit).ok().filter(|it| *it > 0);
         let (mut kvs, mut bytes, mut more) = (Vec::new(), 0, false);
-        let scanned = self.state.scan(&range.keys, at, |item| {
-            if Some(kvs.len()) == limit || bytes > max_bytes {
-                more = true;
-                // Only an error ends a scan early.
-                return Err(io::ErrorKind::Interrupted.into());
+        self.state.scan_until(&range.keys, at, |key, item| {
+            more = Some(kvs.len()) == limit || bytes > max_bytes;
+            if more {
+                return Ok(ControlFlow::Break(()));
             }
-            let mut kv = self.state.load(item)?;
+            let kv = if range.keys_only {
+                KeyValue {
+                    value: Bytes::new(),
+                    ..self.state.load_metadata(key, item)?
+                }
+            } else {
+                self.state.load(item)?
+            };
             bytes += budget::size(&kv);
-            if range.keys_only {
-                kv.value = Bytes::new();
-            }
             kvs.push(kv);
-            Ok(())
-        });
-        if !more {
-            self.explain(scanned)?;
+            Ok(ControlFlow::Continue(()))
+        })?;
+        Ok((kvs, more))
+    }
+
+    /// Reads a range at the committed revision `at`, unless it takes more than `max_bytes`.
+    pub(crate) fn read(
+        &self,
+        range: &Range,
+        at: Revision,
+        max_bytes: usize,
+    ) -> io::Result<Result<Found, Error>> {
+        if range.needs_record() || range.descending || range.count_only {
+            let budget = &mut Budget::for_answer(max_bytes);
+            let found = read(&self.state, range, at, budget)?;
+            return Ok(budget.check().map(|()| found));
         }
-        Ok(Ok((kvs, more)))
+        let (kvs, more) = self.first_keys(range, at, max_bytes)?;
+        if kvs.iter().map(budget::size).sum::<usize>() > max_bytes {
+            return Ok(Err(Error::AnswerTooLarge));
+        }
+        let count = if more {
+            self.count_of_page(&range.keys, at)?
+        } else {
+            i64::try_from(kvs.len()).unwrap_or(i64::MAX)
+        };
+        Ok(Ok(Found { kvs, more, count }))
+    }
+
+    /// Counts the keys of a range that is being read in [pages](crate::counts).
+    fn count_of_page(&self, keys: &Keys, at: Revision) -> io::Result<i64> {
+        let count = |keys: &Keys| {
+            let mut count = 0;
+            let scanned = self.state.scan(keys, at, |_| {
+                count += 1;
+                Ok(())
+            });
+            scanned.map(|()| count)
+        };
+        let counts = &self.state.saved.file.counts;
+        let count = match counts.get(keys, at) {
+            Some((key, earlier)) if key == keys.key => earlier,
+            Some((key, earlier)) => {
+                let end = keys.key.clone();
+                earlier - count(&Keys { key, end })?
+            }
+            None => count(keys)?,
+        };
+        counts.set(keys, at, count);
+        Ok(count)
     }
 }
 
@@ -162,25 +225,31 @@ pub(crate) fn read(
 ) -> io::Result<Found> {
     let limit = usize::try_from(range.limit).unwrap_or(0);
     let limit = if limit == 0 { usize::MAX } else { limit };
-    let needs_record = range.sort_by != SortBy::Key || range.has_filter();
+    // A limited budget is charged for the values even if the answer omits them.
+    let skips_values = range.keys_only && range.sort_by != SortBy::Value && !budget.is_limited();
+    let needs_record = range.needs_record() || skips_values && limit == usize::MAX;
     let is_in_order = range.sort_by == SortBy::Key && !range.descending;
     let (mut count, mut passed, mut kept) = (0, 0, Vec::new());
     let room = budget.answer.unwrap_or(0);
     let (mut bytes_read, mut bytes_kept, mut is_too_large) = (0, 0, false);
-    state.scan(&range.keys, at, |mut item| {
+    state.scan_until(&range.keys, at, |key, mut item| {
         count += 1;
         // The scan reads the value of a single key even to count it.
         if let (Item::Loaded(kv), true) = (&item, range.count_only && range.keys.is_one()) {
             bytes_read += budget::size(kv);
         }
         if range.count_only || is_too_large {
-            return Ok(());
+            return Ok(ControlFlow::Continue(()));
         }
         if needs_record {
-            let mut kv = state.load(item)?;
+            let mut kv = if skips_values {
+                state.load_metadata(key, item)?
+            } else {
+                state.load(item)?
+            };
             bytes_read += budget::size(&kv);
             if !range.passes(&kv) {
-                return Ok(());
+                return Ok(ControlFlow::Continue(()));
             }
             if range.keys_only && range.sort_by != SortBy::Value {
                 kv.value = Bytes::new();
@@ -205,7 +274,7 @@ pub(crate) fn read(
                 is_too_large = bytes_kept > room;
             }
         }
-        Ok(())
+        Ok(ControlFlow::Continue(()))
     })?;
     if !is_in_order {
         sort(&mut kept, range);

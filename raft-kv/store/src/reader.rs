@@ -9,13 +9,11 @@ use bytes::Bytes;
 use tokio::sync::watch;
 
 use crate::api::{Error, Found, Keys, LeaseId, Range, Revision};
-use crate::budget::Budget;
 use crate::file::File;
 use crate::layer::Changes;
 use crate::lease::{Lease, Leases};
-use crate::range;
-use crate::recent::Recent;
-use crate::state::{SharedLayer, State, lock, read, write};
+use crate::recent::{Recent, Retention};
+use crate::state::{State, lock, read, write};
 use crate::tables::Saved;
 
 /// The data that the store and its readers share.
@@ -71,30 +69,27 @@ impl Shared {
         read(&self.visible).state.saved.file.clone()
     }
 
-    /// The number of layers in memory.
-    pub(crate) fn layers(&self) -> usize {
-        read(&self.visible).state.layers.len()
-    }
-
-    pub(crate) fn oldest_layer(&self) -> SharedLayer {
-        read(&self.visible).state.layers[0].clone()
+    /// See [`State::is_behind`].
+    pub(crate) fn is_behind(&self) -> bool {
+        read(&self.visible).state.is_behind()
     }
 
     /// Makes everything in `next` visible to readers. Begins a new layer if the newest one is full,
-    /// or after a compaction. Returns the state for the next changes.
-    pub(crate) fn publish(&self, next: &View) -> State {
+    /// or after a compaction. Returns whether it has.
+    pub(crate) fn publish(&self, next: &View) -> bool {
         let mut visible = write(&self.visible);
-        // Start from the visible state, because a layer may have been indexed since `next` was made.
+        // Start from the visible state, because a layer may have been dropped since `next` was made.
         let mut state = visible.state.clone();
-        self.recent.extend(&state.layers, visible.revision);
+        self.recent.extend(&state, visible.revision);
         state.begin_layer_if_due();
         if visible.compacted != next.compacted {
             // Compacted changes can be deleted only after they are indexed, and the newest layer is
             // never indexed. So begin a new layer, which lets the current one be indexed.
             state.begin_layer();
         }
+        let has_new_layer = state.layers.len() > visible.state.layers.len();
         *visible = View {
-            state: state.clone(),
+            state,
             ..next.clone()
         };
         drop(visible);
@@ -103,7 +98,7 @@ impl Shared {
             *revision = next.revision;
             is_new
         });
-        state
+        has_new_layer
     }
 
     /// Replaces the visible state with the result of `change`. The old and the new state must have
@@ -113,11 +108,11 @@ impl Shared {
         visible.state = change(&visible.state);
     }
 
-    /// Switches readers to the newest transaction, and drops the oldest `indexed` layers. The caller
-    /// must hold the lock for writing to the file.
-    pub(crate) fn refresh(&self, indexed: usize) -> io::Result<()> {
+    /// Switches readers to the newest transaction. The caller must hold the lock for writing to the
+    /// file.
+    pub(crate) fn refresh(&self) -> io::Result<()> {
         let saved = Arc::new(Saved::read(&self.file())?);
-        self.change_state(|state| state.with_saved(saved, indexed));
+        self.change_state(|state| state.with_saved(saved));
         Ok(())
     }
 
@@ -238,10 +233,17 @@ impl Reader {
     }
 
     /// Returns changes like [`bare_events`](Reader::bare_events), even if they are compacted, and
-    /// without waiting for the disk. Returns `None` unless `from` is among the newest 16 MiB of
-    /// changes.
+    /// without waiting for the disk. Returns `None` unless `from` is among the newest changes, or
+    /// a [`retention`](Reader::retention) has kept it.
     pub fn recent_events(&self, from: Revision, max_bytes: usize) -> Option<Vec<Arc<Changes>>> {
         self.shared.upgrade()?.recent.get(from, max_bytes)
+    }
+
+    /// Returns a handle with which a caller of [`recent_events`](Reader::recent_events) keeps the
+    /// changes that it has not read yet.
+    pub fn retention(&self) -> Retention {
+        let shared = self.shared.upgrade();
+        Retention::new(shared.as_ref().map(|shared| &shared.recent))
     }
 }
 
@@ -290,12 +292,7 @@ impl View {
             .check()
             .and_then(|()| range.at(self.revision, self.compacted));
         match at {
-            Ok(at) => {
-                let at = at.unwrap_or(self.revision);
-                let budget = &mut Budget::for_answer(max_bytes);
-                let found = self.explain(range::read(&self.state, range, at, budget))?;
-                Ok(budget.check().map(|()| found))
-            }
+            Ok(at) => self.explain(self.read(range, at.unwrap_or(self.revision), max_bytes)),
             Err(error) => Ok(Err(error)),
         }
     }
@@ -353,7 +350,8 @@ impl View {
     /// the size of the keys and values alone.
     pub fn size(&self) -> io::Result<(u64, u64)> {
         let layers = self.state.layers.iter();
-        let recent: usize = layers.map(|layer| read(layer).bytes).sum();
+        let runs = self.state.runs.iter().map(|run| run.bytes);
+        let recent: usize = layers.map(|layer| read(layer).bytes).chain(runs).sum();
         let saved = &self.state.saved;
         let used = saved.bytes.saturating_add(recent as u64);
         let total = saved.file.size()?;

@@ -12,18 +12,14 @@ use std::sync::atomic::Ordering;
 use bytes::Bytes;
 use redb::WriteTransaction;
 
-use crate::api::{Event, LeaseId, Revision};
+use crate::api::{LeaseId, Revision};
 use crate::file::failed;
-use crate::layer::{Changes, LeaseChange};
+use crate::layer::{Changes, LeaseChange, Place};
 use crate::reader::{Shared, View};
 use crate::record;
 use crate::state::read;
 use crate::store::Store;
 use crate::tables::{ATTACHED, CHANGES, EXTRAS, LEASES, META, put_number};
-
-/// Changes are written ahead once they have this many bytes. If the disk fills up, little is then
-/// left that has to be saved before the store can shrink.
-pub(crate) const FLUSH_BYTES: usize = 4 << 20;
 
 impl Store {
     /// Makes all changes durable, together with a note, in one transaction. After a restart,
@@ -69,45 +65,32 @@ impl Store {
         *written = view.revision;
         // The file reuses freed pages only when nobody is reading an older state. So switch the
         // readers to the new state.
-        self.shared.refresh(0)
+        self.shared.refresh()
     }
 }
 
 /// Writes changes to the file early, so that the next save takes less time. Until that save, they
 /// are provisional: the file records which revision was saved last, and reopening the store deletes
-/// any newer changes. Returns `false` if there are too few changes to be worth a transaction.
+/// any newer changes. Returns `false` unless a full layer is waiting to be written.
 pub(crate) fn flush_early(written: &mut Revision, shared: &Shared) -> io::Result<bool> {
     let view = shared.view();
-    if view.revision - *written < view.state.flush_revisions()
-        && bytes_after(&view, *written) < FLUSH_BYTES
-    {
+    if !matches!(&view.state.layers[..], [.., full, _] if read(full).end() > Some(*written)) {
         return Ok(false);
     }
     let txn = view.state.saved.file.begin_write()?;
     write_changes(&txn, &view, *written)?;
     txn.commit().map_err(failed)?;
     *written = view.revision;
-    shared.refresh(0)?;
+    shared.refresh()?;
     Ok(true)
-}
-
-/// The size of the keys and values in the visible revisions after `written`.
-fn bytes_after(view: &View, written: Revision) -> usize {
-    let mut bytes = 0;
-    for layer in &view.state.layers {
-        let layer = read(layer);
-        let changes = layer.changes_from(written + 1).iter();
-        for changes in changes.take_while(|changes| changes.revision <= view.revision) {
-            bytes += changes.events.iter().map(Event::bytes).sum::<usize>();
-        }
-    }
-    bytes
 }
 
 /// Writes the changes of the revisions after `written`.
 fn write_changes(txn: &WriteTransaction, view: &View, written: Revision) -> io::Result<()> {
     let mut table = txn.open_table(CHANGES).map_err(failed)?;
-    let mut record = Vec::new();
+    // A cursor fills whole pages, while each single insert would search the tree and copy a page.
+    let end = table.upper_bound_mut(Bound::<Place>::Unbounded);
+    let (mut end, mut record) = (end.map_err(failed)?, Vec::new());
     for layer in &view.state.layers {
         // Copy the changes, so that the layer's lock does not hold up new commands.
         let changes = read(layer).changes_from(written + 1).to_vec();
@@ -117,11 +100,11 @@ fn write_changes(txn: &WriteTransaction, view: &View, written: Revision) -> io::
                 let kv = Some(&event.kv).filter(|_| !event.is_delete);
                 record::encode(&event.kv.key, kv, &mut record);
                 let place = (changes.revision, position);
-                table.insert(place, &record[..]).map_err(failed)?;
+                end.insert_before(place, &record[..]).map_err(failed)?;
             }
         }
     }
-    Ok(())
+    end.close().map_err(failed)
 }
 
 pub(crate) fn write_extras(

@@ -11,14 +11,15 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 
-use crate::api::{KeyValue, Revision};
+use crate::api::Revision;
 use crate::disk::is_full;
 use crate::file::{File, failed, named, rename};
 use crate::index::{write_attached, write_index};
-use crate::layer::{LeaseChange, Version};
+use crate::layer::LeaseChange;
 use crate::open::view;
 use crate::reader::View;
 use crate::record::{self, damaged};
+use crate::run::RunBuilder;
 use crate::save::{write_extras, write_leases, write_meta};
 use crate::store::Store;
 use crate::summary;
@@ -119,28 +120,30 @@ impl Store {
         // End the background work on the old state. The new store starts its own.
         drop(self.worker);
         let mut written = self.shared.written();
-        let layer_size = self.shared.state().layer_size;
+        let memory = self.file.memory;
         let fill = |file: File| {
             let file = Arc::new(file);
             file.disk.flush()?;
             let view = file.disk.without_backlog(|| {
                 restore(&file, from)?;
-                view(&file, layer_size)
+                view(&file)
             })?;
             before_visible(&view)?;
             Ok::<_, io::Error>(view)
         };
         let status = self.file.status.clone();
         let view = match self.file.path() {
-            None => fill(File::in_memory(status)?)?,
+            None => fill(File::in_memory(memory, status)?)?,
             Some(path) => {
                 let new = path.with_extension(RESTORING);
                 let replace = || {
                     fs::write(&new, b"")?;
-                    let view = fill(File::open(&new, path, status)?)?;
-                    rename(&new, path).map(|()| view)
+                    let view = fill(File::open(&new, path, memory, status)?)?;
+                    rename(&new, path)?;
+                    view.state.saved.file.keep_checksums();
+                    Ok(view)
                 };
-                replace().map_err(|error| {
+                replace().map_err(|error: io::Error| {
                     let _ = fs::remove_file(&new);
                     // Other errors are those of the snapshot, not of the file.
                     if is_full(&error) {
@@ -188,9 +191,9 @@ fn restore(file: &File, from: &mut dyn Read) -> io::Result<()> {
 
 /// Restores the next changes. Returns whether there may be more.
 fn restore_changes(txn: &redb::WriteTransaction, from: &mut impl Read) -> io::Result<bool> {
-    let mut keys: BTreeMap<Bytes, Vec<Version>> = BTreeMap::new();
+    let mut run = RunBuilder::default();
     let mut changes = txn.open_table(CHANGES).map_err(failed)?;
-    let (mut bytes, mut more) = (0, true);
+    let mut more = true;
     for _ in 0..CHUNK {
         let place = (read_number(from)?, u32::from_le_bytes(read_array(from)?));
         let record = read_bytes(from)?;
@@ -199,28 +202,18 @@ fn restore_changes(txn: &redb::WriteTransaction, from: &mut impl Read) -> io::Re
             break;
         }
         changes.insert(place, &record[..]).map_err(failed)?;
-        bytes += record::size(&record);
         let (key, kv) = record::decode(&record, place.0)?;
-        // The index does not need the value.
-        let kv = kv.map(|kv| KeyValue {
-            value: Bytes::new(),
-            ..kv
-        });
-        let version = Version {
-            place,
-            kv,
-            // `forget_detached` removes the attachments that are out of date.
-            old_lease: 0,
-        };
-        keys.entry(key).or_default().push(version);
+        // `forget_detached` removes the attachments that are out of date.
+        run.add(place, &key, kv.as_ref(), 0);
     }
     drop(changes);
-    write_index(txn, keys.iter(), None)?;
-    write_attached(txn, keys.iter())?;
-    summary::write(txn, keys.values())?;
+    let run = run.finish();
+    write_index(txn, run.versions(), None)?;
+    write_attached(txn, run.versions())?;
+    summary::write(txn, &run)?;
     let mut meta = txn.open_table(META).map_err(failed)?;
     let before = number(&meta, "bytes")?.unwrap_or(0);
-    let bytes = i64::try_from(bytes).unwrap_or(i64::MAX);
+    let bytes = i64::try_from(run.bytes).unwrap_or(i64::MAX);
     put_number(&mut meta, "bytes", before.saturating_add(bytes))?;
     Ok(more)
 }

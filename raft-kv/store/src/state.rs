@@ -1,13 +1,14 @@
 //! The state of the store at any revision: the file, overlaid with the recent changes in memory.
 
-use std::collections::BTreeMap;
 use std::io;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
 
 use bytes::Bytes;
 
-use crate::api::{Event, KeyValue, Keys, LeaseId, Revision};
+use crate::api::{Event, KeyValue, LeaseId, Revision};
 use crate::layer::{Changes, Layer, Place, Version};
+use crate::memory::Memory;
+use crate::run::{Entry, Run};
 use crate::tables::Saved;
 
 /// A layer that several threads share. Only the last layer of a state changes.
@@ -29,44 +30,46 @@ pub(crate) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// The number of keys that a reader copies from a layer at once.
-const PART: usize = 1000;
+/// With more layers or runs than these, the background thread has fallen behind.
+const MAX_LAYERS: usize = 3;
+const MAX_RUNS: usize = 2;
 
-/// The file, plus in-memory layers with the changes that are not indexed yet.
+/// The file, plus the changes that are not in its index yet.
 #[derive(Clone)]
 pub(crate) struct State {
     pub(crate) saved: Arc<Saved>,
-    /// The oldest first. Never empty.
+    /// The changes that follow those in the index, the oldest first. `saved` has their values.
+    pub(crate) runs: Arc<[Arc<Run>]>,
+    /// The changes that follow those in the runs, the oldest first. Never empty.
     pub(crate) layers: Vec<SharedLayer>,
-    /// A layer is full when it has this many revisions, or earlier if its values are large.
-    pub(crate) layer_size: usize,
-}
-
-/// A key that a scan has found.
-pub(crate) enum Item {
-    /// In memory.
-    Loaded(KeyValue),
-    /// In the file.
-    Stored(Place),
 }
 
 impl State {
-    pub(crate) fn new(saved: Saved, layer_size: usize) -> Self {
+    /// `run` has the changes in `saved` that are not indexed.
+    pub(crate) fn new(saved: Saved, run: Run) -> Self {
         State {
             saved: Arc::new(saved),
+            runs: run.end().map(|_| Arc::new(run)).into_iter().collect(),
             layers: vec![SharedLayer::default()],
-            layer_size,
         }
     }
 
     /// Returns a copy of this state that uses `saved` as its view of the file. The copy omits the
-    /// oldest `layers` layers, because the index in `saved` covers them.
-    pub(crate) fn with_saved(&self, saved: Arc<Saved>, layers: usize) -> Self {
+    /// runs that the index in `saved` covers.
+    pub(crate) fn with_saved(&self, saved: Arc<Saved>) -> Self {
+        let runs = self
+            .runs
+            .iter()
+            .filter(|run| run.end() > Some(saved.indexed));
         State {
+            runs: runs.cloned().collect(),
+            layers: self.layers.clone(),
             saved,
-            layers: self.layers[layers..].to_vec(),
-            layer_size: self.layer_size,
         }
+    }
+
+    pub(crate) fn memory(&self) -> &Memory {
+        &self.saved.file.memory
     }
 
     /// The layer for new changes.
@@ -74,15 +77,21 @@ impl State {
         &self.layers[self.layers.len() - 1]
     }
 
-    /// How many new revisions must accumulate before they are written to the file ahead of the next
-    /// save.
-    pub(crate) fn flush_revisions(&self) -> Revision {
-        Revision::try_from((self.layer_size / 32).max(1)).unwrap_or(Revision::MAX)
+    /// The last revision before those in the layers.
+    pub(crate) fn before_layers(&self) -> Revision {
+        let end = self.runs.last().and_then(|run| run.end());
+        end.unwrap_or(self.saved.indexed)
     }
 
-    /// Begins a new layer if the newest one is full. The index of the full one can then be written.
+    /// Whether the changes take more memory than they should.
+    pub(crate) fn is_behind(&self) -> bool {
+        self.layers.len() > MAX_LAYERS || self.runs.len() > MAX_RUNS
+    }
+
+    /// Begins a new layer if the newest one is full, so that the full one can be dropped once it is
+    /// in the file. While none can be dropped, more layers would only slow down reads.
     pub(crate) fn begin_layer_if_due(&mut self) {
-        if read(self.newest()).is_full(self.layer_size) {
+        if self.layers.len() <= MAX_LAYERS && read(self.newest()).is_full(self.memory()) {
             self.begin_layer();
         }
     }
@@ -137,17 +146,28 @@ impl State {
                 return Ok(version.kv.clone());
             }
         }
-        let tables = self.saved.tables()?;
-        match tables.find(key, at)? {
-            Some(place) => tables.load(place),
+        match self.find_in_file(key, at)? {
+            Some(place) => self.saved.tables()?.load(place),
             None => Ok(None),
         }
     }
     // ANCHOR_END: get
 
-    /// Reads a key like [`get`](State::get), but prefers a [`summary`](crate::summary) to the
-    /// change in the file. Also returns whether the result includes the key's value: a summary does
-    /// not.
+    /// Finds the last change to a key up to the revision `at`, apart from those in the layers.
+    fn find_in_file(&self, key: &[u8], at: Revision) -> io::Result<Option<Place>> {
+        match self.find_in_runs(key, at) {
+            Some(entry) => Ok(Some(entry.place())),
+            None => self.saved.tables()?.find(key, at),
+        }
+    }
+
+    pub(crate) fn find_in_runs(&self, key: &[u8], at: Revision) -> Option<&Entry> {
+        self.runs.iter().rev().find_map(|run| run.get(key, at))
+    }
+
+    /// Reads a key like [`get`](State::get), but prefers a run or a [`summary`](crate::summary) to
+    /// the change in the file. Also returns whether the result includes the key's value, which
+    /// those two lack.
     pub(crate) fn get_or_summary(
         &self,
         key: &Bytes,
@@ -157,6 +177,9 @@ impl State {
         if let Some(kv) = layers.find_map(|layer| Some(read(layer).get(key, at)?.kv.clone())) {
             return Ok((kv, true));
         }
+        if let Some(entry) = self.find_in_runs(key, at) {
+            return Ok((entry.without_value(key.clone()), entry.is_delete));
+        }
         let tables = self.saved.tables()?;
         let Some(place) = tables.find(key, at)? else {
             return Ok((None, true));
@@ -165,71 +188,5 @@ impl State {
             Some(summary) => (Some(summary), false),
             None => (tables.load(place)?, true),
         })
-    }
-
-    /// Copies the last versions of the keys in a range from the layers. Deleted keys are `None`.
-    fn recent(&self, keys: &Keys, at: Revision) -> BTreeMap<Bytes, Option<KeyValue>> {
-        let mut recent = BTreeMap::new();
-        for layer in &self.layers {
-            let mut rest = keys.clone();
-            loop {
-                // Lock the layer for one part at a time, so that commands can write to it in
-                // between.
-                let part: Vec<_> = read(layer)
-                    .range(&rest, at)
-                    .take(PART)
-                    .map(|(key, version)| (key.clone(), version.kv.clone()))
-                    .collect();
-                let is_last = part.len() < PART;
-                if let Some((key, _)) = part.last() {
-                    rest.key = [key, &[0][..]].concat().into();
-                }
-                recent.extend(part);
-                if is_last {
-                    break;
-                }
-            }
-        }
-        recent
-    }
-
-    /// Calls `each` for every key that is in the range and exists at the revision `at`, in byte
-    /// order.
-    pub(crate) fn scan(
-        &self,
-        keys: &Keys,
-        at: Revision,
-        mut each: impl FnMut(Item) -> io::Result<()>,
-    ) -> io::Result<()> {
-        if keys.is_one() {
-            let found = self.get(&keys.key, at)?;
-            return found.map_or(Ok(()), |kv| each(Item::Loaded(kv)));
-        }
-        let mut recent = self.recent(keys, at).into_iter().peekable();
-        self.saved.tables()?.scan(keys, at, |key, place| {
-            while let Some((_, kv)) = recent.next_if(|(recent, _)| recent[..] < *key) {
-                kv.map_or(Ok(()), |kv| each(Item::Loaded(kv)))?;
-            }
-            match recent.next_if(|(recent, _)| recent[..] == *key) {
-                Some((_, kv)) => kv.map_or(Ok(()), |kv| each(Item::Loaded(kv))),
-                None => each(Item::Stored(place)),
-            }
-        })?;
-        for (_, kv) in recent {
-            kv.map_or(Ok(()), |kv| each(Item::Loaded(kv)))?;
-        }
-        Ok(())
-    }
-
-    /// Reads a key that a scan has found.
-    pub(crate) fn load(&self, item: Item) -> io::Result<KeyValue> {
-        match item {
-            Item::Loaded(kv) => Ok(kv),
-            Item::Stored(place) => self
-                .saved
-                .tables()?
-                .load(place)?
-                .ok_or_else(crate::record::damaged),
-        }
     }
 }

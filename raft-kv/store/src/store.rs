@@ -14,7 +14,6 @@ use crate::file::File;
 use crate::layer::LeaseChange;
 use crate::lease::Leases;
 use crate::reader::{Reader, Shared, View};
-use crate::save::FLUSH_BYTES;
 use crate::state::write;
 
 /// A key-value store with etcd's data model. All writes go through this type, while [`Reader`]s can
@@ -33,10 +32,6 @@ pub struct Store {
     pub(crate) compacted: Option<Revision>,
     extras: Arc<BTreeMap<String, Bytes>>,
     leases: Arc<RwLock<Leases>>,
-    /// The revision at which the background thread is woken next.
-    wake_at: Revision,
-    /// The size of the keys and values written since that thread was last woken.
-    new_bytes: usize,
     /// The changes of leases since the last save.
     pub(crate) new_leases: Vec<LeaseChange>,
     /// The I/O error that interrupted a command, if any. The store is unusable after such an error.
@@ -63,8 +58,6 @@ impl Store {
             compacted: view.compacted,
             extras: view.extras,
             leases: view.leases,
-            wake_at: view.revision.saturating_add(view.state.flush_revisions()),
-            new_bytes: 0,
             new_leases: Vec::new(),
             failed: None,
             note,
@@ -148,9 +141,8 @@ impl Store {
         let result = execution.budget.check().and(result);
         if result.is_err() {
             execution.undo(0);
-        } else if let Some(bytes) = execution.finish() {
+        } else if execution.finish() {
             self.revision += 1;
-            self.new_bytes += bytes;
         }
         Ok(result)
     }
@@ -202,10 +194,7 @@ impl Store {
         }
         self.file.check()?;
         self.worker.check()?;
-        let state = self.shared.publish(&self.view());
-        if self.revision >= self.wake_at || self.new_bytes >= FLUSH_BYTES {
-            self.wake_at = self.revision.saturating_add(state.flush_revisions());
-            self.new_bytes = 0;
+        if self.shared.publish(&self.view()) {
             self.worker.wake();
         }
         Ok(())

@@ -23,8 +23,9 @@ use redb::{AccessGuard, ReadableTable, Table, WriteTransaction};
 
 use crate::api::{KeyValue, LeaseId, Revision};
 use crate::file::failed;
-use crate::layer::{Place, Version};
+use crate::layer::Place;
 use crate::record::damaged;
+use crate::run::{Entry, Run};
 use crate::tables::SUMMARIES;
 
 /// The maximum number of summaries in a row. Larger blocks take less space, but a search reads half
@@ -59,26 +60,21 @@ impl Summary {
 
 /// Summarizes the last version of each key, unless it is a deletion. These changes must be newer
 /// than all that were summarized before.
-pub(crate) fn write<'a>(
-    txn: &WriteTransaction,
-    versions: impl Iterator<Item = &'a Vec<Version>>,
-) -> io::Result<()> {
-    let mut puts: Vec<(Place, &KeyValue)> = versions
-        .filter_map(|versions| versions.last())
-        .filter_map(|last| Some((last.place, last.kv.as_ref()?)))
-        .collect();
-    puts.sort_unstable_by_key(|(place, _)| *place);
+pub(crate) fn write(txn: &WriteTransaction, run: &Run) -> io::Result<()> {
+    let last = run.versions().filter_map(|(_, versions)| versions.last());
+    let mut puts: Vec<&Entry> = last.filter(|entry| !entry.is_delete).collect();
+    puts.sort_unstable_by_key(|put| put.place());
     let mut table = txn.open_table(SUMMARIES).map_err(failed)?;
     for puts in puts.chunks(BLOCK) {
-        let (last, _) = puts[puts.len() - 1];
+        let last = puts[puts.len() - 1].place();
         let mut block = Vec::new();
-        for ((revision, position), kv) in puts {
+        for put in puts {
             let summary = Summary {
-                distance: last.0.wrapping_sub(*revision),
-                position: *position,
-                age: revision.wrapping_sub(kv.create_revision),
-                version: kv.version,
-                lease: kv.lease,
+                distance: last.0.wrapping_sub(put.revision),
+                position: put.position,
+                age: put.revision.wrapping_sub(put.create_revision),
+                version: put.version,
+                lease: put.lease,
             };
             block = postcard::to_extend(&summary, block).map_err(io::Error::other)?;
         }

@@ -5,6 +5,8 @@
 //! to each key, and the other holds the older changes. So reading the newest state costs the same
 //! however long the history is.
 
+mod scan;
+
 use std::io;
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, OnceLock};
@@ -15,7 +17,7 @@ use redb::{
     TableDefinition, TableError, WriteTransaction,
 };
 
-use crate::api::{KeyValue, Keys, LeaseId, Revision};
+use crate::api::{KeyValue, LeaseId, Revision};
 use crate::file::{File, failed};
 use crate::layer::Place;
 use crate::{record, summary};
@@ -190,6 +192,10 @@ impl Tables {
         if at >= self.reached {
             return Ok(None);
         }
+        self.find_in_past(key, at)
+    }
+
+    fn find_in_past(&self, key: &[u8], at: Revision) -> io::Result<Option<Place>> {
         let range = (key, Revision::MIN)..=(key, at);
         let mut range = self.past.range(range).map_err(failed)?;
         let Some(last) = range.next_back() else {
@@ -197,48 +203,5 @@ impl Tables {
         };
         let (key, position) = last.map_err(failed)?;
         Ok(Some((key.value().1, position.value())))
-    }
-
-    /// Calls `each` for every key that is in the range and exists at the revision `at`.
-    pub(crate) fn scan(
-        &self,
-        keys: &Keys,
-        at: Revision,
-        mut each: impl FnMut(&[u8], Place) -> io::Result<()>,
-    ) -> io::Result<()> {
-        if at >= self.reached {
-            for entry in self.current.range(keys.bounds()).map_err(failed)? {
-                let (key, place) = entry.map_err(failed)?;
-                each(key.value(), place.value())?;
-            }
-            return Ok(());
-        }
-        // Skip from key to key, so that the cost does not depend on how many versions each key has.
-        let mut from = keys.key.to_vec();
-        while let Some(key) = self.next_key(&from, keys)? {
-            if let Some(place) = self.find(&key, at)?
-                && self.load(place)?.is_some()
-            {
-                each(&key, place)?;
-            }
-            from = key;
-            from.push(0);
-        }
-        Ok(())
-    }
-
-    /// Finds the first key at or after `from` that exists or has existed.
-    fn next_key(&self, from: &[u8], keys: &Keys) -> io::Result<Option<Vec<u8>>> {
-        let mut current = self.current.range(from..).map_err(failed)?;
-        let current = current.next().transpose().map_err(failed)?;
-        let current = current.map(|(key, _)| key.value().to_vec());
-        let mut past = self.past.range((from, Revision::MIN)..).map_err(failed)?;
-        let past = past.next().transpose().map_err(failed)?;
-        let past = past.map(|(key, _)| key.value().0.to_vec());
-        let next = match (current, past) {
-            (Some(current), Some(past)) => Some(current.min(past)),
-            (current, past) => current.or(past),
-        };
-        Ok(next.filter(|key| keys.contains(key)))
     }
 }

@@ -1,7 +1,9 @@
 //! The settings of a node.
 
-use std::marker::PhantomData;
-use std::path::PathBuf;
+use std::io;
+use std::panic::AssertUnwindSafe;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::time::Duration;
 
 use raft_kernel::NodeId;
@@ -10,7 +12,7 @@ use super::stores::{Files, Stores};
 use crate::machine::Machine;
 use crate::transport::{Tcp, Transport, Versions};
 use crate::wal::WalSettings;
-use crate::work::{Limits, SaveRules};
+use crate::work::{Limits, Open, SaveRules};
 
 /// Configures and starts a node.
 #[must_use = "the node does not run until `start` is called"]
@@ -32,7 +34,8 @@ pub struct Builder<M, T = Tcp, S = Files> {
     pub(super) saves: SaveRules,
     pub(super) kept_entries: u64,
     pub(super) versions: Versions,
-    machine: PhantomData<fn() -> M>,
+    /// The wrapper keeps the builder unwind safe, which a trait object is not.
+    pub(super) open_machine: AssertUnwindSafe<Arc<Open<M>>>,
 }
 
 impl<M: Machine> Builder<M> {
@@ -64,7 +67,7 @@ impl<M: Machine> Builder<M> {
             },
             kept_entries: 10_000,
             versions: Versions::new(&M::CLUSTER_VERSIONS, None),
-            machine: PhantomData,
+            open_machine: AssertUnwindSafe(Arc::new(M::open)),
         }
     }
 }
@@ -108,7 +111,7 @@ impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
             saves: self.saves,
             kept_entries: self.kept_entries,
             versions: self.versions,
-            machine: PhantomData,
+            open_machine: self.open_machine,
         }
     }
 
@@ -243,6 +246,17 @@ impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
     /// a state machine that [keeps its own state](Machine::save).
     pub fn kept_entries(mut self, kept_entries: u64) -> Self {
         self.kept_entries = kept_entries;
+        self
+    }
+
+    /// Calls `open` in place of [`Machine::open`], with the same rules. Use this to pass settings to
+    /// a state machine that [keeps its own state](Machine::save), such as the size of its cache.
+    /// They must not affect the results of commands.
+    pub fn open_machine(
+        mut self,
+        open: impl Fn(&Path) -> io::Result<(M, Option<Vec<u8>>)> + Send + Sync + 'static,
+    ) -> Self {
+        self.open_machine = AssertUnwindSafe(Arc::new(open));
         self
     }
 

@@ -254,7 +254,9 @@ impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
         // Recovery can take minutes, and the node must answer probes meanwhile. Otherwise, new peers
         // would found a cluster without it. The thread holds the lock in case this future is dropped.
         let (stores, directory) = ((log, stable, snapshots.clone()), self.directory.clone());
-        let recovering = spawn_blocking(move || (recover(stores, saved, Some(&directory)), lock));
+        let open = Arc::clone(&self.open_machine);
+        let recovering =
+            spawn_blocking(move || (recover(stores, saved, Some(&directory), &*open), lock));
         let (recovered, lock) = match recovering.await {
             Ok(recovered) => recovered,
             Err(error) if error.is_panic() => std::panic::resume_unwind(error.into_panic()),

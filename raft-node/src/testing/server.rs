@@ -174,6 +174,7 @@ impl<M: Machine> Server<M> {
             (log, stable, snapshots.clone()),
             saved,
             self.directory.as_deref(),
+            &M::open,
         );
         let Recovered {
             storing,

@@ -89,11 +89,12 @@ pub(super) fn open<D: Directory>(directory: D, settings: WalSettings) -> Result<
     disk::reserve::release_for_start(&directory);
     // The data may exist only in the page cache, because the process was killed before a sync or
     // because a sync failed. After a failed sync, the operating system considers the affected pages
-    // clean, so later syncs skip them. Write the data again and sync it before relying on it.
+    // clean, so later syncs skip them. Write the data again and sync it before relying on it. This
+    // concerns only the last frame: it was written after the earlier ones were durable.
     let write_back = || {
         let file = directory.open(&segment::name(last))?;
-        let used = usize::try_from(reading.end).unwrap_or(usize::MAX);
-        file.write_at(&reading.newest[..used.min(reading.newest.len())], 0)?;
+        let (offset, frame) = &reading.last_frame;
+        file.write_at(frame, *offset)?;
         file.sync()?;
         directory.sync_names()?;
         Ok(file)
@@ -161,8 +162,9 @@ pub(super) struct Reading {
     is_at_start: bool,
     /// The header of the last segment that was read. The fields below describe this segment too.
     header: segment::Header,
-    /// The contents of the file, and their length in bytes.
-    newest: Bytes,
+    /// The offset and the bytes of the last frame, or of the header if there is no frame.
+    last_frame: (u64, Vec<u8>),
+    /// The length of the file in bytes.
     pub(super) length: u64,
     /// The end of the frames.
     pub(super) end: u64,
@@ -182,7 +184,7 @@ impl Reading {
             commit: 0,
             is_at_start: true,
             header: segment::Header::default(),
-            newest: Bytes::new(),
+            last_frame: (0, Vec::new()),
             length: 0,
             end: 0,
             frames: 0,
@@ -225,7 +227,6 @@ impl Reading {
         };
         let bytes = read_file(directory, number)?;
         self.length = bytes.len() as u64;
-        self.newest = bytes.clone();
         let read = self.read_bytes(&bytes, number, end);
         read.map_err(|found| damaged(directory, number, found))
     }
@@ -235,7 +236,7 @@ impl Reading {
         self.begin(&header, number)?;
         let mut frames = Frames::new(bytes, self.chain);
         let limit = end.unwrap_or(header.length);
-        let mut is_leftover = false;
+        let (mut is_leftover, mut last_at) = (false, 0);
         while (frames.at as u64) < limit
             && let Some(frame) = frames.next()
         {
@@ -243,6 +244,7 @@ impl Reading {
                 segment: number,
                 offset: frame.offset,
             };
+            last_at = frames.at - frame.header.frame_length();
             self.frames += 1;
             self.entries += frame.entries.len() as u64;
             self.commit = self.commit.max(frame.header.commit);
@@ -256,6 +258,7 @@ impl Reading {
                 self.positions.append(&frame.entries, place);
             }
         }
+        self.last_frame = (last_at as u64, bytes[last_at..frames.at].to_vec());
         self.chain = frames.chain;
         self.end = frames.at as u64;
         self.positions.ends.insert(number, self.end);

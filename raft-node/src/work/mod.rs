@@ -15,7 +15,7 @@ pub(crate) use applying::{Applied, Applying, Limits, Members, NotSaved, SaveRule
 pub(crate) use chores::Chores;
 pub(crate) use feed::{Feed, Gap, Queue, lock};
 pub(crate) use imaging::{Made, SnapshotImage};
-pub(crate) use recovery::{Recovered, recover};
+pub(crate) use recovery::{Open, Recovered, recover};
 pub(crate) use storing::Storing;
 pub use sync_times::SyncTimes;
 pub use upkeep::Failures;

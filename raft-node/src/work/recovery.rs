@@ -19,12 +19,16 @@ pub(crate) struct Recovered<M: Machine, L: LogStore, S, N> {
     pub(crate) start: Start<L::Reader>,
 }
 
+/// A function like [`Machine::open`].
+pub(crate) type Open<M> = dyn Fn(&Path) -> io::Result<(M, Option<Vec<u8>>)> + Send + Sync;
+
 /// Recovers a node with the identity in `saved`. Without a `directory`, the state machine keeps no
 /// files of its own.
 pub(crate) fn recover<M, L, S, N>(
     (log, stable, snapshots): (L, S, N),
     saved: Stable,
     directory: Option<&Path>,
+    open: &Open<M>,
 ) -> Result<Recovered<M, L, S, N>, StoreError>
 where
     M: Machine,
@@ -41,7 +45,7 @@ where
     if let (Some(why), None) = (&misreads, M::NAMED_SINCE) {
         return Err(StoreError::new(Incompatible(why.clone())));
     }
-    let opened = directory.map_or_else(|| Ok((M::new(), None)), M::open);
+    let opened = directory.map_or_else(|| Ok((M::new(), None)), open);
     let opened = opened.and_then(|(machine, note)| match note {
         None => Ok((Replica::begin(machine), false)),
         Some(note) => Ok((Replica::resume(machine, &note, identity)?, true)),

@@ -121,6 +121,9 @@ pub struct ServeOptions {
     pub watchdog: Option<watchdog::Config>,
     /// Adds the program's own values to the metrics.
     pub sampler: Option<Sampler>,
+    /// The size of all caches together, in bytes. The default is
+    /// [`DEFAULT_CACHE_BYTES`](crate::limits::DEFAULT_CACHE_BYTES).
+    pub cache_bytes: Option<usize>,
 }
 
 impl ServeOptions {

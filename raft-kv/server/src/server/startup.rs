@@ -4,6 +4,7 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use raft_node::transport::Transport;
+use raft_node::wal::WalSettings;
 use raft_node::{Builder, Node};
 use tokio::time::{sleep, timeout};
 
@@ -12,7 +13,7 @@ use super::{ServeOptions, Server, Settings, StartError, directory, has_member, r
 use crate::grpc::middleware::GrpcMiddleware;
 use crate::grpc::routes::services;
 use crate::http::router::{Router, RouterOptions};
-use crate::limits::{KEPT_ENTRIES, SAVED_BYTES};
+use crate::limits::{DEFAULT_CACHE_BYTES, KEPT_ENTRIES, SAVED_BYTES, SEGMENT_BYTES};
 use crate::member::compactor::compact;
 use crate::member::{Member, membership};
 use crate::metrics::Metrics;
@@ -95,6 +96,8 @@ impl Startup {
     ) -> Result<Server, StartError> {
         let (settings, options) = (self.settings, self.options);
         directory::check(&settings.directory)?;
+        let cache_bytes = options.cache_bytes.unwrap_or(DEFAULT_CACHE_BYTES);
+        let configure = |node| configure(with_caches(node, cache_bytes));
         let node = start_node(&settings, options.api.request_timeout(), configure).await?;
         let member = Member::with_config(node, options.api).await?;
         if options.has_peer_tls {
@@ -133,6 +136,18 @@ impl Startup {
             _metrics_port: self.metrics_port,
         })
     }
+}
+
+/// Divides `bytes` of memory between the log and the store.
+fn with_caches(node: Builder<State>, bytes: usize) -> Builder<State> {
+    // Only followers that lag behind need more than the last few entries.
+    let for_log = (bytes / 8).min(16 << 20);
+    let log = WalSettings {
+        segment_bytes: SEGMENT_BYTES,
+        cache_bytes: for_log as u64,
+    };
+    node.log(log)
+        .open_machine(move |directory| State::open_with_cache(directory, bytes - for_log))
 }
 
 async fn start_node<T: Transport>(

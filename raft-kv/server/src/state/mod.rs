@@ -178,6 +178,23 @@ impl State {
         })
     }
 
+    /// Opens the state like [`Machine::open`], with `bytes` of memory for the store's caches.
+    pub(crate) fn open_with_cache(
+        directory: &Path,
+        bytes: usize,
+    ) -> io::Result<(Self, Option<Vec<u8>>)> {
+        let store = Store::open_with_cache(directory, bytes)?;
+        let note = store.note();
+        let state = State::with(
+            store,
+            watch::Sender::default(),
+            SharedClocks::default(),
+            SharedAccess::default(),
+            Arc::new(AtomicU32::new(1)),
+        );
+        Ok((state?, note))
+    }
+
     /// Returns a reader for the keys. The reader can be used on any thread.
     pub fn reader(&self) -> Reader {
         self.store.reader()
@@ -371,15 +388,7 @@ impl Machine for State {
     }
 
     fn open(directory: &Path) -> io::Result<(Self, Option<Vec<u8>>)> {
-        let (store, note) = <Store as Machine>::open(directory)?;
-        let state = State::with(
-            store,
-            watch::Sender::default(),
-            SharedClocks::default(),
-            SharedAccess::default(),
-            Arc::new(AtomicU32::new(1)),
-        );
-        Ok((state?, note))
+        State::open_with_cache(directory, raft_kv_store::DEFAULT_CACHE_BYTES)
     }
 
     fn end_batch(&mut self) -> io::Result<()> {

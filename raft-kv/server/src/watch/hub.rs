@@ -7,6 +7,7 @@ use std::io;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::time::Duration;
 
+use raft_kv_store::Retention;
 use raft_kv_store::api::{Error, Event, Keys, Revision};
 use tokio::sync::{Notify, Semaphore, watch};
 use tokio::task::coop::consume_budget;
@@ -41,6 +42,8 @@ pub struct Hub(Arc<Shared>);
 struct Shared {
     table: Mutex<Table>,
     reader: Reader,
+    /// Keeps the changes that are yet to be distributed, even if they are compacted.
+    retention: Retention,
     readers: Semaphore,
     /// Limits concurrent reads of previous values. It is separate from `readers`, so that live
     /// watches do not wait behind reads of the history.
@@ -53,6 +56,14 @@ impl Shared {
     fn table(&self) -> MutexGuard<'_, Table> {
         self.table.lock().unwrap_or_else(PoisonError::into_inner)
     }
+
+    /// Whether there are streams. Retains only the changes that they have yet to get.
+    fn is_needed(&self) -> bool {
+        let table = self.table();
+        let next = table.has_streams().then(|| table.revision() + 1);
+        self.retention.keep_from(next.unwrap_or(Revision::MAX));
+        next.is_some()
+    }
 }
 
 impl Hub {
@@ -61,6 +72,7 @@ impl Hub {
         let revision = *reader.progress().borrow();
         let shared = Arc::new(Shared {
             table: Mutex::new(Table::new(revision, limits)),
+            retention: reader.retention(),
             reader,
             readers: Semaphore::new(READERS),
             previous_readers: Arc::new(Semaphore::new(READERS)),
@@ -78,6 +90,7 @@ impl Hub {
         if !table.has_streams() {
             // The hub's task has been idle. Nobody needs the changes that it has missed.
             table.advance(*self.0.reader.progress().borrow());
+            self.0.retention.keep_from(table.revision() + 1);
         }
         self.0.subscribed.send_replace(());
         Subscription {
@@ -98,7 +111,7 @@ async fn follow(hub: Weak<Shared>, mut subscribed: watch::Receiver<()>) {
     };
     loop {
         // Without streams, do not wake up for each write.
-        while !hub.upgrade().is_some_and(|hub| hub.table().has_streams()) {
+        while !hub.upgrade().is_some_and(|hub| hub.is_needed()) {
             if subscribed.changed().await.is_err() {
                 return;
             }
@@ -106,7 +119,7 @@ async fn follow(hub: Weak<Shared>, mut subscribed: watch::Receiver<()>) {
         let newest = *progress.borrow_and_update();
         while let Some(hub) = hub.upgrade() {
             let next = hub.table().revision() + 1;
-            if next > newest {
+            if !hub.is_needed() || next > newest {
                 break;
             }
             match changes_from(&hub.reader, next).await {
@@ -413,6 +426,13 @@ mod tests {
         for value in ["2", "3", "4"] {
             put(&mut store, value);
         }
+        // Without a retention, the store would now drop the three changes from memory.
+        let large = Put {
+            key: "b".into(),
+            value: vec![0; 8 << 20].into(),
+            ..Put::default()
+        };
+        assert!(store.apply(Command::Put(large)).result.is_ok());
         assert!(store.apply(Command::Compact(4)).result.is_ok());
         store.commit().expect("the store is in memory");
         store.save(b"").expect("the store is in memory");

@@ -1,5 +1,7 @@
 //! A full disk, a crash or a flipped bit at any point must not lose or falsify data.
 
+mod reads;
+
 use std::sync::atomic::AtomicUsize;
 use std::time::{Duration, Instant};
 
@@ -9,6 +11,7 @@ use super::*;
 use crate::Store;
 use crate::api::{Command, Delete, Keys, Put, Range};
 use crate::file::{File, Status};
+use crate::memory::Memory;
 
 /// A file in memory that can fail.
 #[derive(Debug, Default)]
@@ -16,6 +19,7 @@ struct Device {
     bytes: Mutex<Vec<u8>>,
     /// The number of writes, resizes and syncs so far.
     operations: AtomicUsize,
+    bytes_read: AtomicUsize,
     /// The operations that find the disk full.
     full: Mutex<std::ops::Range<usize>>,
     /// The writes since the last sync.
@@ -52,6 +56,7 @@ impl StorageBackend for Handle {
     }
 
     fn read(&self, offset: u64, out: &mut [u8]) -> Result<(), BackendError> {
+        self.0.bytes_read.fetch_add(out.len(), Relaxed);
         out.copy_from_slice(&lock(&self.0.bytes)[index(offset)..][..out.len()]);
         Ok(())
     }
@@ -82,19 +87,27 @@ impl StorageBackend for Handle {
     }
 }
 
-fn open(bytes: Vec<u8>) -> (Store, Arc<Device>) {
-    let device = Arc::new(Device {
+fn device_with(bytes: Vec<u8>) -> Arc<Device> {
+    Arc::new(Device {
         durable: Mutex::new(bytes.clone()),
         bytes: Mutex::new(bytes),
         ..Device::default()
-    });
+    })
+}
+
+fn open(bytes: Vec<u8>) -> (Store, Arc<Device>) {
+    let device = device_with(bytes);
     (open_on(&device), device)
 }
 
 fn open_on(device: &Arc<Device>) -> Store {
     let disk = Disk::new(Handle(device.clone()), Reserve::none());
-    let file = File::on(disk, Status::default()).expect("the file opens");
-    Store::from_file(&Arc::new(file), 1000).expect("the store opens")
+    start(disk, None).expect("the store opens")
+}
+
+fn start(disk: Disk, saved: Option<SavedChecksums>) -> io::Result<Store> {
+    let memory = Memory::default().with_run_revisions(1000);
+    Store::from_file(&Arc::new(File::on(disk, saved, memory, Status::default())?))
 }
 
 fn put_all(store: &mut Store, value: u8) {
@@ -213,9 +226,7 @@ fn a_store_opens_although_nothing_can_be_written() {
     device.fill(0, 0);
     store.save(b"new").expect("there is space again");
 
-    let file = File::on(Disk::read_only(Handle(device)), Status::default());
-    let store = Store::from_file(&Arc::new(file.expect("the file opens")), 1000);
-    let store = store.expect("the store opens");
+    let store = start(Disk::read_only(Handle(device)), None).expect("the store opens");
     assert_eq!(hash(&store).expect("the read succeeds"), expected);
 }
 

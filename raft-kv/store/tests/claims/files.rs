@@ -191,6 +191,7 @@ fn a_damaged_file_never_causes_a_panic() {
         let mut damaged = intact.clone();
         damaged[position] ^= 0x55;
         fs::write(&file, &damaged).expect("the file is written");
+        let _ = fs::remove_file(directory.path().join("store.redb.checksums"));
         match Store::open(directory.path()) {
             // The byte may be unused.
             Ok(store) => assert_eq!(count(&store), 70),
@@ -203,6 +204,44 @@ fn a_damaged_file_never_causes_a_panic() {
         }
     }
     assert!(refusals > 0);
+}
+
+#[test]
+fn damage_to_a_closed_store_is_found_when_it_is_read_and_then_by_the_next_start() {
+    let directory = tempfile::tempdir().expect("a temporary directory");
+    let files = ["store.redb", "store.redb.checksums"].map(|name| directory.path().join(name));
+    let mut store = Store::open(directory.path()).expect("the store opens");
+    space::put(&mut store, 100, 100, 1000);
+    space::compact(&mut store);
+    space::wait_until_freed(&store);
+    let expected = space::hash(&store);
+    drop(store);
+    let intact = files
+        .clone()
+        .map(|it| fs::read(it).expect("the file exists"));
+    let mut found_late = 0;
+    for position in (0..intact[0].len()).step_by(4099) {
+        let mut damaged = intact.clone();
+        damaged[0][position] ^= 0x55;
+        for (file, bytes) in files.iter().zip(damaged) {
+            fs::write(file, bytes).expect("the file is written");
+        }
+        let hash = Store::open(directory.path()).and_then(|store| {
+            let hash = store.reader().view()?.hash(0);
+            found_late += usize::from(hash.is_err());
+            hash
+        });
+        match hash {
+            // The byte may be unused.
+            Ok(hash) => assert_eq!(hash, Ok(expected)),
+            Err(error) => {
+                assert!(error.to_string().contains("restore a backup"), "{error}");
+                let refused = Store::open(directory.path()).expect_err("the file is damaged");
+                assert_eq!(refused.kind(), ErrorKind::InvalidData);
+            }
+        }
+    }
+    assert!(found_late > 10, "{found_late}");
 }
 
 #[test]

@@ -242,6 +242,18 @@ fn compare_all(reader: &Reader, model: &Model) {
         let found = view.range(&range).expect("the read succeeds");
         assert_eq!(found, model.range(&range), "at revision {revision}");
         for key in ["a", "ab", "b", "c", "d"] {
+            let mut page = Range {
+                limit: 1,
+                keys_only: key != "b",
+                ..range.clone()
+            };
+            page.keys.key = key.into();
+            let found = view.range(&page).expect("the read succeeds");
+            assert_eq!(
+                found,
+                model.range(&page),
+                "from {key} at revision {revision}"
+            );
             let range = Range {
                 keys: Keys {
                     key: key.into(),
