@@ -105,7 +105,7 @@ pub const MAX_SCANS: u32 = 2;
 pub const QUEUE_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// A member saves its state after this many bytes of log entries at the latest.
-pub const SAVED_BYTES: u64 = 16 << 20;
+pub const SAVED_BYTES: u64 = 4 << 20;
 
 /// The default size of a member's caches, in bytes: the log's newest entries, the store's newest
 /// changes, and pages of the store's file.

@@ -88,7 +88,7 @@ pub struct MemberOptions {
     #[arg(long, value_name = "MS", env = "ETCD_ELECTION_TIMEOUT")]
     election_timeout: Option<u64>,
 
-    /// Save the state after every N changes or 16 MiB of changes, whichever comes first. After a
+    /// Save the state after every N changes or 4 MiB of changes, whichever comes first. After a
     /// crash, the member replays the changes made since the last save. 0 selects the default
     #[arg(long, value_name = "N", env = "ETCD_SNAPSHOT_COUNT", default_value_t = SNAPSHOT_COUNT)]
     snapshot_count: u64,

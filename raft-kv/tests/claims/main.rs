@@ -8,6 +8,8 @@ mod damage;
 mod identity;
 mod inputs;
 mod limits;
+#[cfg(target_os = "linux")]
+mod memory;
 mod monitoring;
 mod permissions;
 mod reference;

@@ -61,7 +61,7 @@ async fn leader_with_compacted_log(sandbox: &Sandbox) -> Member {
     let mut member = sandbox.plain("a", "--snapshot-count 5");
     member.start().await;
     fill(&member).await;
-    // The log is compacted in segments of 64 MiB. Deleting a long key that does not exist fills
+    // The log is compacted in segments of 16 MiB. Deleting a long key that does not exist fills
     // them without making the store grow.
     let request = DeleteRangeRequest {
         key: "z".repeat(1_400_000).into(),
@@ -113,8 +113,8 @@ async fn a_follower_without_room_says_so_on_both_ends_and_catches_up_later() {
         return;
     };
     let a = leader_with_compacted_log(&sandbox).await;
-    // The first segment of the log takes 64 MiB.
-    disk.leave_free(74 * MIB);
+    // The first segment of the log takes 16 MiB.
+    disk.leave_free(26 * MIB);
     let mut b = joining(&sandbox, &a);
     b.options += " --data-dir disk/b.etcd";
     b.spawn();

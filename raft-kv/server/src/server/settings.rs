@@ -39,7 +39,7 @@ pub struct Settings {
     /// The interval of the leader's heartbeats. If no heartbeat arrives for ten to twenty
     /// intervals, the other members elect a new leader.
     pub heartbeat: Duration,
-    /// The member saves its state after this number of log entries, or after 16 MiB of entries,
+    /// The member saves its state after this number of log entries, or after 4 MiB of entries,
     /// whichever comes first. After a crash, it replays the entries that follow the last save.
     ///
     /// This setting is also the number of old entries that stay in the log, up to a maximum of
