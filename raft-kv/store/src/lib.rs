@@ -51,6 +51,7 @@ mod disk;
 mod events;
 mod execution;
 mod file;
+mod filter;
 mod image;
 mod index;
 mod layer;

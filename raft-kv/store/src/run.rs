@@ -9,6 +9,7 @@ use std::ops::Bound;
 use bytes::Bytes;
 
 use crate::api::{KeyValue, Keys, LeaseId, Revision};
+use crate::filter::Filter;
 use crate::layer::{Layer, Place};
 use crate::memory::Memory;
 
@@ -63,6 +64,7 @@ pub(crate) struct Run {
     keys: Vec<u8>,
     /// Sorted by key, and then by revision.
     entries: Vec<Entry>,
+    filter: Filter,
     /// The first and the last revision.
     span: Option<(Revision, Revision)>,
     /// The size of the changed keys and values.
@@ -90,6 +92,7 @@ impl RunBuilder {
             old_lease: old,
         });
         run.keys.extend_from_slice(key);
+        run.filter.add(key);
         run.bytes += key.len() + kv.map_or(0, |kv| kv.value.len());
         let (first, last) = run.span.unwrap_or((place.0, place.0));
         run.span = Some((first.min(place.0), last.max(place.0)));
@@ -135,6 +138,7 @@ impl Run {
         Run {
             keys: [&self.keys[..], &newer.keys].concat(),
             entries,
+            filter: self.filter.union(&newer.filter),
             span: spans.reduce(|(first, _), (_, last)| (first, last)),
             bytes: self.bytes + newer.bytes,
         }
@@ -157,6 +161,9 @@ impl Run {
 
     /// Returns the newest change to a key up to revision `at`, if this run has one.
     pub(crate) fn get(&self, key: &[u8], at: Revision) -> Option<&Entry> {
+        if !self.filter.may_contain(key) {
+            return None;
+        }
         let is_before = |entry: &Entry| (entry.key(&self.keys), entry.revision) <= (key, at);
         let before = &self.entries[..self.entries.partition_point(is_before)];
         before.last().filter(|entry| entry.key(&self.keys) == key)
