@@ -1,5 +1,5 @@
 //! What a member needs from the operating system: a private directory, enough file descriptors,
-//! signals, a terminal, and its service manager.
+//! memory, signals, a terminal, and its service manager.
 
 use std::io::{self, Write};
 use std::path::Path;
@@ -37,6 +37,13 @@ pub(crate) fn connections_for_each(listeners: usize) -> u32 {
         tracing::warn!("the open file limit allows only {allowed} connections per address");
     }
     allowed
+}
+
+/// Makes mimalloc return freed memory to the operating system after 100 ms. By default, it waits for
+/// several seconds, and a busy member then grows well beyond its caches.
+pub(crate) fn release_freed_memory_promptly() {
+    mimalloc::option_set(mimalloc::sys::mi_option_purge_delay, 100);
+    mimalloc::option_set(mimalloc::sys::mi_option_arena_purge_mult, 1);
 }
 
 /// Sends a state such as `READY=1` to systemd, if the unit has `Type=notify`. See `sd_notify(3)`.

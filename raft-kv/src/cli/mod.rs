@@ -17,7 +17,7 @@ use raft_kv_server::server::{Server, runtime};
 use crate::options::Options;
 use crate::options::etcd::{self, Findings, Request};
 use crate::run::{Ending, run};
-use crate::system::say;
+use crate::system::{release_freed_memory_promptly, say};
 use commands::Command;
 
 /// A replicated key-value store for etcd's clients.
@@ -89,6 +89,7 @@ fn parse() -> (Cli, Findings) {
 
 /// The whole program.
 pub fn main() -> ExitCode {
+    release_freed_memory_promptly();
     let (Cli { command, options }, findings) = parse();
     // If standard error is closed, only the exit code reports an error.
     let report = |why: &dyn Display| drop(writeln!(io::stderr(), "error: {why}"));
