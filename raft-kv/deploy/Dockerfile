@@ -7,7 +7,7 @@ ARG BASE_IMAGE=debian:bookworm-slim
 FROM $BUILD_IMAGE AS build
 WORKDIR /source
 COPY . .
-RUN cargo install --locked --path raft-kv --root /installed
+RUN cargo install --locked --profile dist --path raft-kv --root /installed
 
 FROM $BASE_IMAGE
 # The health check needs curl.

@@ -1,8 +1,8 @@
 //! Compares three members of `raft-kv` with three members of etcd, both with default settings.
 //!
-//! `cargo bench -p raft-kv --bench speed` prints a table, and `-- --help` lists the options. The
-//! clusters take turns in each round, so that background load affects them equally. All figures are
-//! those that a client sees, or that Linux reports in `/proc`.
+//! `cargo bench --profile dist -p raft-kv --bench speed` prints a table, and `-- --help` lists the
+//! options. The clusters take turns in each round, so that background load affects them equally. All
+//! figures are those that a client sees, or that Linux reports in `/proc`.
 
 mod client;
 mod cluster;
@@ -50,7 +50,7 @@ async fn run(options: &Options) -> Result<()> {
 async fn main() -> ExitCode {
     // `cargo test --all-targets` runs benchmarks without arguments. `cargo bench` passes `--bench`.
     if std::env::args_os().len() == 1 {
-        eprintln!("to measure, run `cargo bench -p raft-kv --bench speed`");
+        eprintln!("to measure, run `cargo bench --profile dist -p raft-kv --bench speed`");
         return ExitCode::SUCCESS;
     }
     let options = Options::parse();

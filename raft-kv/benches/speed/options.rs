@@ -12,9 +12,9 @@ const OLDEST_ETCD: [u32; 3] = [3, 5, 30];
 
 /// Compares three members of raft-kv with three members of etcd, and prints a table as CSV.
 ///
-/// A full run takes about eight minutes, and needs 10 GB of disk space and 8 GB of memory.
+/// A full run takes about ten minutes, and needs 10 GB of disk space and 8 GB of memory.
 #[derive(Parser)]
-#[command(bin_name = "cargo bench -p raft-kv --bench speed --")]
+#[command(bin_name = "cargo bench --profile dist -p raft-kv --bench speed --")]
 pub(crate) struct Options {
     /// The rows to measure [default: all]
     #[arg(long, value_delimiter = ',')]
@@ -23,7 +23,8 @@ pub(crate) struct Options {
     #[arg(long, value_delimiter = ',', default_value = "50000,500000")]
     #[arg(value_parser = value_parser!(u32).range(1000..100_000_000))]
     pub(crate) keys: Vec<u32>,
-    /// How often each time or rate is measured [default: 3, and 5 for the failover]
+    /// How often each time or rate is measured [default: 3, but 9 for puts and reads, and 5 for
+    /// the failover]
     #[arg(long, value_parser = value_parser!(u32).range(1..))]
     pub(crate) rounds: Option<u32>,
     /// A build of raft-kv to measure. Repeat it to compare builds
@@ -134,5 +135,13 @@ pub(crate) fn command_line() -> String {
     let arguments = std::env::args().skip(1).filter(|it| it != "--bench");
     let arguments = arguments.collect::<Vec<_>>().join(" ");
     let separator = if arguments.is_empty() { "" } else { " -- " };
-    format!("cargo bench -p raft-kv --bench speed{separator}{arguments}")
+    // Cargo names the directory of a build after its profile.
+    let directory = Path::new(env!("CARGO_BIN_EXE_raft-kv")).parent();
+    let profile = directory.and_then(Path::file_name).unwrap_or_default();
+    let profile = if profile == "debug" {
+        "dev".into()
+    } else {
+        profile.to_string_lossy()
+    };
+    format!("cargo bench --profile {profile} -p raft-kv --bench speed{separator}{arguments}")
 }

@@ -12,9 +12,11 @@ use super::{Result, faults};
 const VALUE: usize = 1024;
 const SMALL_VALUE: usize = 256;
 
-/// The default numbers of rounds. Election timeouts are random, so the failover needs more.
+/// The default numbers of rounds. Election timeouts are random, so the failover needs more. So do
+/// rates, because a comparison of hashes slows down the round in which it happens.
 const ROUNDS: u32 = 3;
 const FAILOVER_ROUNDS: u32 = 5;
+const RATE_ROUNDS: u32 = 9;
 
 /// The duration of one round of puts or reads.
 const ROUND_DURATION: Duration = Duration::from_millis(1500);
@@ -97,6 +99,7 @@ impl<'a> Session<'a> {
         if options.wants(Rows::Lease) {
             self.repeat(rounds, lease).await?;
         }
+        let rounds = options.rounds.unwrap_or(RATE_ROUNDS);
         if options.wants(Rows::Puts) {
             self.repeat(rounds, puts).await?;
         }
