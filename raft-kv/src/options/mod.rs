@@ -62,8 +62,8 @@ pub struct Options {
 
     /// The memory for all caches together, such as 256MiB or 2GiB. The default is 32MiB
     ///
-    /// The operating system caches the files besides. More memory makes writes faster if there are
-    /// millions of keys
+    /// Whatever does not fit is read through the operating system's cache, which takes more
+    /// processor time
     #[arg(long, value_name = "SIZE", env = "RAFT_KV_CACHE_SIZE", value_parser = cache_size)]
     cache_size: Option<usize>,
 

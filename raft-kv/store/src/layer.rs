@@ -77,7 +77,7 @@ pub(crate) struct Layer {
     pub(crate) changes: Vec<Arc<Changes>>,
     /// The size of the changed keys and values.
     pub(crate) bytes: usize,
-    /// The memory that the changes take besides, including their previous values, in bytes.
+    /// The rest of the memory that the changes take, including their previous values, in bytes.
     other_bytes: usize,
 }
 

@@ -72,7 +72,7 @@ impl Store {
     /// pages of the file and for recent changes. The default is
     /// [`DEFAULT_CACHE_BYTES`](crate::DEFAULT_CACHE_BYTES).
     ///
-    /// Leases and answers take memory besides. So does a single large command until it is written
+    /// Leases and answers take extra memory. So does a single large command until it is written
     /// to the file, and so do all changes while the disk is full.
     pub fn open_with_cache(directory: &Path, cache_bytes: usize) -> io::Result<Store> {
         fs::create_dir_all(directory)?;

@@ -8,15 +8,15 @@ use super::{OURS, Result, print_method};
 
 const MANY_KEYS: usize = 10_000_000;
 
-/// The number of revisions in a layer. The store indexes each full layer in the background.
-const LAYER: usize = 100_000;
+/// The largest number of revisions in a run. The store indexes each full run in the background.
+const RUN: usize = 100_000;
 
 /// Each workload's number of clients and total puts per round. The concurrent workload writes a
-/// whole layer, so that every round includes the indexing work.
-const LOADS: [(usize, usize); 2] = [(1, 2000), (64, LAYER)];
+/// whole run, so that every round includes the indexing work.
+const LOADS: [(usize, usize); 2] = [(1, 2000), (64, RUN)];
 
-/// The number of warm-up puts, which bring the index into the store's cache.
-const WARM_UP: usize = 2 * LAYER;
+/// The number of warm-up puts, which bring the index into the caches.
+const WARM_UP: usize = 2 * RUN;
 
 /// Measures puts. Their CPU time includes the background work that follows them.
 async fn measure(cluster: &mut Cluster, clients: usize, puts: usize) -> Result<Measured> {
