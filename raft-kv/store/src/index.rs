@@ -39,7 +39,8 @@ pub(crate) fn retire_layer(
     written: Revision,
     shared: &Shared,
 ) -> Option<SharedLayer> {
-    let state = shared.state();
+    let view = shared.view();
+    let state = view.state;
     let [layer, _, ..] = &state.layers[..] else {
         return None;
     };
@@ -48,8 +49,11 @@ pub(crate) fn retire_layer(
     }
     let (mut runs, run) = (state.runs.to_vec(), Run::of(&read(layer)));
     let is_last_begun = progress.is_some() && runs.len() == 1;
+    // A run is indexed only once it is saved. If the one that a compaction needs took later changes,
+    // it would wait for another save, which an idle store never makes.
+    let is_needed = |run: &Run| view.compacted.is_some_and(|at| run.has_revision(at));
     match runs.last_mut() {
-        Some(last) if !is_last_begun && !last.is_full(state.memory()) => {
+        Some(last) if !is_last_begun && !is_needed(last) && !last.is_full(state.memory()) => {
             *last = Arc::new(last.merge(&run));
         }
         _ => runs.push(Arc::new(run)),
@@ -232,6 +236,30 @@ mod tests {
         let mut freed = store.reader().freed();
         let freed = freed.wait_for(|freed| *freed >= revision).await;
         freed.expect("the store is open");
+    }
+
+    #[test]
+    fn a_saved_compaction_does_not_wait_for_later_changes_to_be_saved() -> io::Result<()> {
+        let mut store = Store::in_memory();
+        // The background thread gets its turn only after another layer has filled up.
+        store.worker.pause();
+        apply(&mut store, put("a", 0));
+        apply(&mut store, Command::Compact(2));
+        store.commit()?;
+        store.write_durably(b"")?;
+        let large = Put {
+            key: "b".into(),
+            value: vec![0; store.file.memory.layer_bytes].into(),
+            ..Put::default()
+        };
+        apply(&mut store, Command::Put(large));
+        store.commit()?;
+        let mut written = store.shared.written();
+        crate::save::flush_early(&mut written, &store.shared)?;
+        while retire_layer(None, *written, &store.shared).is_some() {}
+        while step(&mut None, &store.shared)? {}
+        assert_eq!(store.shared.state().saved.indexed, 2);
+        Ok(())
     }
 
     #[tokio::test]

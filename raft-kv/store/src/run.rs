@@ -149,6 +149,12 @@ impl Run {
         self.span.map(|(_, last)| last)
     }
 
+    /// Whether this run has the changes of `revision`.
+    pub(crate) fn has_revision(&self, revision: Revision) -> bool {
+        self.span
+            .is_some_and(|(first, last)| (first..=last).contains(&revision))
+    }
+
     /// Whether it is time to index this run.
     pub(crate) fn is_full(&self, memory: &Memory) -> bool {
         let revisions = self

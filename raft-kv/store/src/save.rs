@@ -39,7 +39,7 @@ impl Store {
         self.worker.catch_up(&self.shared)
     }
 
-    fn write_durably(&mut self, note: &[u8]) -> io::Result<()> {
+    pub(crate) fn write_durably(&mut self, note: &[u8]) -> io::Result<()> {
         let shared = self.shared.clone();
         let mut written = shared.written();
         let has_compacted = self.compacted != self.saved_compaction;
