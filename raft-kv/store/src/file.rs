@@ -121,7 +121,12 @@ fn closed() -> io::Error {
 impl File {
     /// Opens the database at `at`, or creates one if that file is empty. `path` is the name that
     /// the file has, or will have when it is complete.
-    pub(crate) fn open(at: &Path, path: &Path, memory: Memory, status: Status) -> io::Result<File> {
+    pub(crate) fn open(
+        at: &Path,
+        path: &Path,
+        memory: Memory,
+        status: &Status,
+    ) -> io::Result<File> {
         let open = |saved| {
             let (handle, disk) = match OpenOptions::new().read(true).write(true).open(at) {
                 Err(error) if error.kind() == ErrorKind::ReadOnlyFilesystem => {
@@ -287,7 +292,7 @@ impl File {
         let damage = self.status.damage.get_or_init(|| {
             let damage = self.name(&io::Error::new(ErrorKind::InvalidData, cause));
             tracing::error!("{damage}");
-            // The next start then checks the whole file, and refuses it.
+            // The next start then checks the whole file.
             self.disk.discard_checksums();
             damage.to_string()
         });

@@ -45,7 +45,7 @@ fn open_existing(path: &Path, memory: Memory) -> io::Result<File> {
         let message = "the file is empty";
         return Err(io::Error::new(io::ErrorKind::InvalidData, message));
     }
-    File::open(path, path, memory, Status::default())
+    File::open(path, path, memory, &Status::default())
 }
 
 /// Whether a file is a new database, or that of a store.

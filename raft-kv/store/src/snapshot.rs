@@ -138,7 +138,7 @@ impl Store {
                 let new = path.with_extension(RESTORING);
                 let replace = || {
                     fs::write(&new, b"")?;
-                    let view = fill(File::open(&new, path, memory, status)?)?;
+                    let view = fill(File::open(&new, path, memory, &status)?)?;
                     rename(&new, path)?;
                     view.state.saved.file.keep_checksums();
                     Ok(view)

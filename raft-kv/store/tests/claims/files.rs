@@ -219,7 +219,7 @@ fn damage_to_a_closed_store_is_found_when_it_is_read_and_then_by_the_next_start(
     let intact = files
         .clone()
         .map(|it| fs::read(it).expect("the file exists"));
-    let mut found_late = 0;
+    let (mut found_late, mut refused) = (0, 0);
     for position in (0..intact[0].len()).step_by(4099) {
         let mut damaged = intact.clone();
         damaged[0][position] ^= 0x55;
@@ -236,12 +236,18 @@ fn damage_to_a_closed_store_is_found_when_it_is_read_and_then_by_the_next_start(
             Ok(hash) => assert_eq!(hash, Ok(expected)),
             Err(error) => {
                 assert!(error.to_string().contains("restore a backup"), "{error}");
-                let refused = Store::open(directory.path()).expect_err("the file is damaged");
-                assert_eq!(refused.kind(), ErrorKind::InvalidData);
+                match Store::open(directory.path()) {
+                    // The full check ignores the unused end of a page.
+                    Ok(store) => assert_eq!(space::hash(&store), expected),
+                    Err(error) => {
+                        assert_eq!(error.kind(), ErrorKind::InvalidData);
+                        refused += 1;
+                    }
+                }
             }
         }
     }
-    assert!(found_late > 10, "{found_late}");
+    assert!(found_late > 10 && refused > 10, "{found_late}, {refused}");
 }
 
 #[test]
