@@ -21,16 +21,16 @@ const MAX_BOUNDS: usize = 4096;
 
 /// The counts of recent pages. A committed revision never changes, so they stay correct.
 #[derive(Default)]
-pub(crate) struct Counts(Mutex<VecDeque<Count>>);
+pub(crate) struct Counts(Mutex<VecDeque<Page>>);
 
-struct Count {
+struct Page {
     keys: Keys,
     at: Revision,
     count: i64,
 }
 
 /// The position of the nearest earlier page of the same list.
-fn nearest(counts: &VecDeque<Count>, keys: &Keys, at: Revision) -> Option<usize> {
+fn nearest(counts: &VecDeque<Page>, keys: &Keys, at: Revision) -> Option<usize> {
     let earlier = counts.iter().enumerate().filter(|(_, page)| {
         page.at == at && page.keys.end == keys.end && page.keys.key <= keys.key
     });
@@ -60,6 +60,6 @@ impl Counts {
             key: Bytes::copy_from_slice(&keys.key),
             end: Bytes::copy_from_slice(&keys.end),
         };
-        counts.push_back(Count { keys, at, count });
+        counts.push_back(Page { keys, at, count });
     }
 }

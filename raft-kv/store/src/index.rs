@@ -227,10 +227,11 @@ mod tests {
         apply(&mut store, Command::Compact(revision));
         store.commit().expect("the store is in memory");
         // The background thread may run at this point, between the commit and the save.
-        let written = store.shared.written();
-        while retire_layer(None, *written, &store.shared).is_some() {}
-        while step(&mut None, &store.shared).expect("the store is in memory") {}
-        drop(written);
+        {
+            let written = store.shared.written();
+            while retire_layer(None, *written, &store.shared).is_some() {}
+            while step(&mut None, &store.shared).expect("the store is in memory") {}
+        }
         assert_eq!(store.shared.state().saved.indexed, 1);
         store.save(b"").expect("the store is in memory");
         let mut freed = store.reader().freed();
