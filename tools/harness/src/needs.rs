@@ -1,0 +1,59 @@
+//! The one way for a test to say what it needs besides Rust and a C compiler.
+//!
+//! If a prerequisite is missing, these functions print `skipped: <test>, because <reason>`, and the
+//! test returns. With `REQUIRE_ALL_CHECKS=1`, which `.ci/run` sets in CI, they fail the test.
+//!
+//! ```no_run
+//! let Some(etcdctl) = harness::needs::program("etcdctl") else {
+//!     return;
+//! };
+//! ```
+
+use std::env;
+use std::fmt::Display;
+use std::io::{self, Write};
+use std::path::PathBuf;
+use std::thread;
+
+/// Reports that the current test, or a part of it, cannot run. `reason` completes "because …".
+///
+/// Call it on the test's own thread, which has the name of the test.
+///
+/// # Panics
+///
+/// With `REQUIRE_ALL_CHECKS=1`.
+#[track_caller]
+pub fn skip(reason: impl Display) {
+    let thread = thread::current();
+    let test = thread.name().unwrap_or("a test");
+    assert!(
+        env::var_os("REQUIRE_ALL_CHECKS").is_none_or(|value| value != "1"),
+        "REQUIRE_ALL_CHECKS is set, but {test} cannot run, because {reason}"
+    );
+    // `eprintln!` would be captured, and hidden when the test passes. A single write keeps the
+    // lines of parallel tests apart.
+    _ = io::stderr().write_all(format!("skipped: {test}, because {reason}\n").as_bytes());
+}
+
+/// Returns the path in the environment variable `name`. Calls [`skip`] if it is unset or empty.
+#[track_caller]
+pub fn variable(name: &str) -> Option<PathBuf> {
+    let value = env::var_os(name).filter(|value| !value.is_empty());
+    if value.is_none() {
+        skip(format_args!("{name} is not set"));
+    }
+    value.map(PathBuf::from)
+}
+
+/// Returns the path of the program `name`. Calls [`skip`] if it is not in `PATH`.
+#[track_caller]
+pub fn program(name: &str) -> Option<PathBuf> {
+    let file = format!("{name}{}", env::consts::EXE_SUFFIX);
+    let found = env::split_paths(&env::var_os("PATH").unwrap_or_default())
+        .map(|directory| directory.join(&file))
+        .find(|path| path.is_file());
+    if found.is_none() {
+        skip(format_args!("{name} is not installed"));
+    }
+    found
+}
