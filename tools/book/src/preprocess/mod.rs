@@ -9,6 +9,7 @@
 
 mod anchor;
 mod difference;
+mod figure;
 mod lab;
 mod listing;
 mod playground;
@@ -149,6 +150,7 @@ impl Page<'_> {
             "title" => Ok(None),
             "include" => listing::read(argument, self.folder(), self.workspace).map(|_| None),
             "difference" => difference::expand(argument, self.folder(), self.workspace).map(Some),
+            "figure" => figure::expand(argument, self.workspace).map(Some),
             "storage-case" => storage_case::expand(argument).map(Some),
             "lab" => lab::expand(argument, self.folder(), self.workspace).map(Some),
             "plot" => plot::expand(argument, self.folder(), self.workspace).map(Some),
