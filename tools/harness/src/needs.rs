@@ -3,7 +3,7 @@
 //! If a prerequisite is missing, these functions print `skipped: <test>, because <reason>`, and the
 //! test returns. With `REQUIRE_ALL_CHECKS=1`, which `.ci/run` sets in CI, they fail the test.
 //!
-//! ```no_run
+//! ```
 //! let Some(etcdctl) = harness::needs::program("etcdctl") else {
 //!     return;
 //! };

@@ -1,0 +1,88 @@
+//! The tests that the programs of chapters 01 to 09 have in common. Each prints a story.
+//!
+//! [`the_program_follows_the_common_rules`](crate::the_program_follows_the_common_rules) calls
+//! these functions.
+
+use std::process::{Command, Output};
+use std::sync::OnceLock;
+
+/// The width of a code block in the book, in characters. Longer lines force readers to scroll
+/// sideways.
+const WIDTH: usize = 96;
+
+/// Defines the tests for the program at this path.
+#[macro_export]
+macro_rules! the_program_follows_the_common_rules {
+    ($program:expr) => {
+        #[test]
+        fn the_same_seed_prints_the_same_story() {
+            $crate::story::the_same_seed_prints_the_same_story($program);
+        }
+
+        #[test]
+        fn no_line_of_the_story_is_wider_than_the_books_page() {
+            $crate::story::no_line_of_the_story_is_wider_than_the_books_page($program);
+        }
+
+        #[test]
+        fn help_is_printed_and_is_no_error() {
+            $crate::story::help_is_printed_and_is_no_error($program);
+        }
+
+        #[test]
+        fn a_wrong_flag_is_named_and_exits_with_2() {
+            $crate::story::a_wrong_flag_is_named_and_exits_with_2($program);
+        }
+    };
+}
+
+fn run(program: &str, args: &[&str]) -> Output {
+    Command::new(program)
+        .args(args)
+        .output()
+        .expect("the chapter's program starts")
+}
+
+/// The program's output for seed 7. The tests share one run, because a story can take seconds.
+fn story(program: &str) -> &'static Output {
+    static STORY: OnceLock<Output> = OnceLock::new();
+    STORY.get_or_init(|| run(program, &["--seed", "7"]))
+}
+
+/// Runs the program twice with one seed, and compares the output.
+pub fn the_same_seed_prints_the_same_story(program: &str) {
+    let again = run(program, &["--seed=7"]);
+    let one = story(program);
+    assert!(one.status.success(), "{one:?}");
+    assert!(!one.stdout.is_empty());
+    assert_eq!(one.stdout, again.stdout);
+}
+
+/// Checks that the story fits into a code block of the book.
+pub fn no_line_of_the_story_is_wider_than_the_books_page(program: &str) {
+    let printed = str::from_utf8(&story(program).stdout).expect("a story is text");
+    let wider: Vec<&str> = printed
+        .lines()
+        .filter(|line| line.chars().count() > WIDTH)
+        .collect();
+    assert!(wider.is_empty(), "{wider:#?}");
+}
+
+/// Checks the output and the exit code of `--help`.
+pub fn help_is_printed_and_is_no_error(program: &str) {
+    let help = run(program, &["--help"]);
+    assert_eq!(help.status.code(), Some(0));
+    assert!(String::from_utf8_lossy(&help.stdout).contains("Usage: cargo run -p ch"));
+}
+
+/// Checks the message and the exit code for an unknown flag.
+pub fn a_wrong_flag_is_named_and_exits_with_2(program: &str) {
+    let wrong = run(program, &["--sede", "7"]);
+    assert_eq!(wrong.status.code(), Some(2));
+    assert!(wrong.stdout.is_empty());
+    let message = String::from_utf8_lossy(&wrong.stderr);
+    assert!(
+        message.starts_with("error: invalid option '--sede'"),
+        "{message}"
+    );
+}
