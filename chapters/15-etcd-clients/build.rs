@@ -1,13 +1,16 @@
-//! Generates the small server's messages and services. It uses `protox`, so `protoc` need not be
-//! installed.
+//! Runs the build script of the reader's crate, in that crate's folder.
 
-// ANCHOR: build
-fn main() -> Result<(), Box<dyn std::error::Error>> {
-    println!("cargo::rerun-if-changed=proto");
-    tonic_prost_build::configure()
-        .build_client(false)
-        .bytes(".")
-        .compile_fds(protox::compile(["etcd.proto"], ["proto"])?)?;
-    Ok(())
+use std::error::Error;
+
+mod small {
+    include!("small/build.rs");
+
+    pub(crate) fn build() -> Result<(), Box<dyn super::Error>> {
+        main()
+    }
 }
-// ANCHOR_END: build
+
+fn main() -> Result<(), Box<dyn Error>> {
+    std::env::set_current_dir("small")?;
+    small::build()
+}

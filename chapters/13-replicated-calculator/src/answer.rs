@@ -40,7 +40,6 @@ impl Answer {
     }
 }
 
-// ANCHOR: write
 impl IntoResponse for Answer {
     fn into_response(self) -> Response {
         // `write` takes the answer from the response's extensions.
@@ -68,7 +67,6 @@ pub async fn write(request: Request, next: Next) -> Response {
     headers.insert(CACHE_CONTROL, HeaderValue::from_static("no-store"));
     response
 }
-// ANCHOR_END: write
 
 /// A format of answers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

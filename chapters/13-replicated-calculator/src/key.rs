@@ -3,7 +3,6 @@
 use axum::http::HeaderMap;
 use raft_node::once::{InvalidKey, Key};
 
-// ANCHOR: idempotency_key
 /// Returns the key of a request, if it has one. The draft requires quotes, but many clients omit
 /// them. Both forms mean the same key.
 pub fn idempotency_key(headers: &HeaderMap) -> Result<Option<Key>, InvalidKey> {
@@ -21,7 +20,6 @@ pub fn idempotency_key(headers: &HeaderMap) -> Result<Option<Key>, InvalidKey> {
     };
     Key::new(text).map(Some)
 }
-// ANCHOR_END: idempotency_key
 
 /// Returns the contents of a quoted string (RFC 9651, section 4.2.5), or `None` if it is malformed.
 /// `quoted` begins after the opening quote.

@@ -1,5 +1,8 @@
 //! Chapter 13: a replicated calculator with an HTTP interface.
 //!
+//! The program that the chapter builds is in `small`. This is the complete one, which shares its
+//! state machine.
+//!
 //! | module | purpose |
 //! |---|---|
 //! | [`calculator`] | the state machine |
@@ -18,6 +21,7 @@
 
 pub mod address;
 pub mod answer;
+#[path = "../small/src/calculator.rs"]
 pub mod calculator;
 pub mod cli;
 pub mod client;

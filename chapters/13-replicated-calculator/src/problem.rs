@@ -11,7 +11,6 @@ use serde_json::json;
 use crate::answer::Answer;
 use crate::calculator::Overflow;
 
-// ANCHOR: problem
 /// The reason why a request was not fulfilled.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Problem {
@@ -29,7 +28,6 @@ impl IntoResponse for Problem {
         response
     }
 }
-// ANCHOR_END: problem
 
 impl Problem {
     fn new(status: StatusCode, sentence: impl Into<String>) -> Self {
@@ -59,7 +57,6 @@ impl Problem {
         Problem::new(StatusCode::SERVICE_UNAVAILABLE, why)
     }
 
-    // ANCHOR: not_changed
     /// Reports that the cluster did not apply a command, or that the outcome is unknown.
     pub fn not_changed(error: &Error, has_key: bool) -> Self {
         let advice = match error {
@@ -79,7 +76,6 @@ impl Problem {
         let why = format!("The outcome is unknown. {advice}");
         Problem::new(StatusCode::GATEWAY_TIMEOUT, why)
     }
-    // ANCHOR_END: not_changed
 }
 
 /// Reports that the cluster did not answer a read.

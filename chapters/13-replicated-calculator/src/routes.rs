@@ -26,7 +26,6 @@ const STOPPED: &str = "The node has stopped.";
 const NO_LEADER: &str = "No leader is responding. Use /status to check that this node can reach \
                          a majority of the members.";
 
-// ANCHOR: routes
 /// A node of the cluster. `Once` lets clients safely repeat a request that has an idempotency key.
 pub type CalculatorNode = Node<Once<Calculator>>;
 
@@ -43,16 +42,12 @@ pub fn routes(node: CalculatorNode) -> Router {
         .layer(from_fn(answer::write))
         .with_state(node)
 }
-// ANCHOR_END: routes
 
-// ANCHOR: read
 async fn value(State(node): State<CalculatorNode>) -> Result<Answer, Problem> {
     let value = node.read(|once| once.machine().value()).await?;
     Ok(Answer::value(value))
 }
-// ANCHOR_END: read
 
-// ANCHOR: change
 type Number = Result<Path<i64>, PathRejection>;
 
 async fn add(
@@ -84,7 +79,6 @@ async fn change(
     // command. The second propagates an overflow.
     Ok(Answer::value(output??))
 }
-// ANCHOR_END: change
 
 /// Tells the client which HTTP method to use. Each path accepts only one method.
 async fn wrong_method(uri: Uri) -> Problem {
@@ -100,7 +94,6 @@ async fn status(State(node): State<CalculatorNode>) -> Result<Answer, Problem> {
     Ok(Answer::new(&status, &status))
 }
 
-// ANCHOR: health
 /// Answers whether this node can read and change the value. Load balancers need a quick answer, so
 /// this takes at most [`HEALTH_TIME`].
 async fn health(State(node): State<CalculatorNode>) -> Result<Answer, Problem> {
@@ -108,4 +101,3 @@ async fn health(State(node): State<CalculatorNode>) -> Result<Answer, Problem> {
     reading.map_err(|_| Problem::unavailable(NO_LEADER))??;
     Ok(Answer::new("ok", &json!({ "healthy": true })))
 }
-// ANCHOR_END: health

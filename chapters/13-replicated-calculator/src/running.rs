@@ -42,7 +42,6 @@ pub struct Settings {
     pub is_in_demo: bool,
 }
 
-// ANCHOR: run
 /// Runs a node until it is told to stop.
 ///
 /// # Errors
@@ -76,7 +75,6 @@ pub async fn run(settings: Settings) -> Result<(), String> {
     node.stop().await;
     result
 }
-// ANCHOR_END: run
 
 async fn listen(settings: &Settings) -> Result<TcpListener, String> {
     let http = &settings.http;
@@ -124,7 +122,6 @@ async fn start(settings: &Settings) -> Result<CalculatorNode, String> {
     Ok(node)
 }
 
-// ANCHOR: open
 /// Starts the node. A new node joins the cluster of `member`. Without a `member`, it creates a new
 /// cluster.
 async fn open(
@@ -143,4 +140,3 @@ async fn open(
     }
     node.start().await
 }
-// ANCHOR_END: open

@@ -16,7 +16,6 @@ use tokio::time::{sleep, timeout};
 /// The maximum size of the headers of a request, in bytes.
 const HEADERS: usize = 16 << 10;
 
-// ANCHOR: limits
 /// The limits for the connections of clients.
 #[derive(Clone, Copy, Debug)]
 pub struct Limits {
@@ -40,9 +39,7 @@ impl Default for Limits {
         }
     }
 }
-// ANCHOR_END: limits
 
-// ANCHOR: serve
 /// Serves requests until `end` completes, and then finishes those in progress.
 pub async fn serve(
     listener: TcpListener,
@@ -101,4 +98,3 @@ async fn connection(
     connection.as_mut().graceful_shutdown();
     let _ = timeout(limits.last_request, connection).await;
 }
-// ANCHOR_END: serve

@@ -1,18 +1,14 @@
 //! Tests the small store: its rules, and its program as a cluster of processes.
 
-use std::io::{BufRead, BufReader, Write};
 use std::path::Path;
-use std::process::{Child, Command, Stdio};
-use std::sync::mpsc::{self, Receiver};
+use std::process::Command;
 use std::thread;
-use std::time::Duration;
 
 use bytes::Bytes;
 use ch14_key_value_store::small::{KeyValue, Keys, Operation, Outcome, Store, Txn};
+use harness::Console;
 use raft_node::StateMachine;
 use raft_node::testing::SteppedCluster;
-
-const TIMEOUT: Duration = Duration::from_secs(60);
 
 fn put(key: &'static [u8]) -> Operation {
     Operation::Put(Bytes::from_static(key), "value".into())
@@ -113,51 +109,30 @@ fn a_snapshot_has_the_whole_history() {
 }
 
 /// A running `small-store`. Dropping it kills the process, as `kill -9` does.
-struct Shell {
-    process: Child,
-    lines: Receiver<String>,
-}
+struct Shell(Console);
 
 impl Shell {
     fn spawn(directory: &Path, join: Option<&str>) -> Self {
-        let mut process = Command::new(env!("CARGO_BIN_EXE_small-store"))
-            .arg(directory)
-            .args(join.map(|member| format!("--join={member}")))
-            .stdin(Stdio::piped())
-            .stdout(Stdio::piped())
-            .spawn()
-            .unwrap();
-        let output = BufReader::new(process.stdout.take().unwrap());
-        let (sender, lines) = mpsc::channel();
-        thread::spawn(move || {
-            let mut lines = output.lines().map_while(Result::ok);
-            lines.try_for_each(|line| sender.send(line))
-        });
-        Shell { process, lines }
+        let mut command = Command::new(env!("CARGO_BIN_EXE_small-store"));
+        command.arg(directory);
+        command.args(join.map(|member| format!("--join={member}")));
+        Shell(Console::start(command))
     }
 
-    fn line(&self) -> String {
-        self.lines.recv_timeout(TIMEOUT).expect("the node answers")
+    fn line(&mut self) -> String {
+        self.0.line()
     }
 
     /// Waits until the node has started, and returns its address.
-    fn address(&self) -> String {
+    fn address(&mut self) -> String {
         let line = self.line();
         line.split_once(" at ").expect(&line).1.to_owned()
     }
 
     /// Types a command, and returns the first line of the answer.
     fn ask(&mut self, command: &str) -> String {
-        writeln!(self.process.stdin.as_ref().unwrap(), "{command}").unwrap();
+        self.0.type_line(command);
         self.line()
-    }
-}
-
-impl Drop for Shell {
-    fn drop(&mut self) {
-        // The process may have exited already.
-        let _ = self.process.kill();
-        let _ = self.process.wait();
     }
 }
 
@@ -165,7 +140,7 @@ fn three_nodes(root: &Path) -> Vec<Shell> {
     let mut shells = vec![Shell::spawn(&root.join("0"), None)];
     let first = shells[0].address();
     for name in ["1", "2"] {
-        let shell = Shell::spawn(&root.join(name), Some(&first));
+        let mut shell = Shell::spawn(&root.join(name), Some(&first));
         shell.address();
         shells.push(shell);
     }

@@ -1,6 +1,6 @@
 //! Chapter 16: a small failure detector, and a store that replaces its failed voters.
 //!
-//! The small program, which `--bin detector` runs:
+//! The small program in the folder `small`, which `--bin detector` runs:
 //!
 //! | module | purpose |
 //! |---|---|
@@ -11,8 +11,11 @@
 //! The complete gossip is the crate [`raft_kv_gossip`]. This crate re-exports it, and [`store`] and
 //! [`cli`] add it to chapter 15's server.
 
+#[path = "../small/src/detector.rs"]
 pub mod detector;
+#[path = "../small/src/network.rs"]
 pub mod network;
+#[path = "../small/src/rumour.rs"]
 pub mod rumour;
 
 #[cfg(feature = "store")]

@@ -15,7 +15,7 @@ async fn a_node_continues_with_its_directory() {
     let root = tempfile::tempdir().expect("a temporary directory");
     let mut node = Process::start(root.path(), &ANY).await;
     assert_eq!(node.post("/add/7").await.body, "7\n");
-    node.kill().await;
+    node.console.kill();
     let node = Process::start(root.path(), &ANY).await;
     assert_eq!(node.get("/").await.body, "7\n");
 }
@@ -24,7 +24,7 @@ async fn a_node_continues_with_its_directory() {
 async fn a_new_node_replaces_a_lost_member() {
     let mut cluster = Cluster::start().await;
     assert_eq!(cluster.nodes[0].post("/add/7").await.body, "7\n");
-    cluster.nodes[2].kill().await;
+    cluster.nodes[2].console.kill();
     let join = format!("http://{}/", cluster.nodes[1].http);
     let arguments = [ANY[0], ANY[1], "--join", &join, "--replace", "3"];
     let node = Process::start(&cluster.directory(3), &arguments).await;
@@ -46,14 +46,10 @@ async fn a_new_node_replaces_a_lost_member() {
 #[tokio::test]
 async fn a_signal_stops_a_node_cleanly() {
     let root = tempfile::tempdir().expect("a temporary directory");
-    for signal in ["-INT", "-TERM"] {
+    for signal in ["INT", "TERM"] {
         let mut node = Process::start(root.path(), &ANY).await;
-        let process = node.child.id().expect("the process is running").to_string();
-        let sent = std::process::Command::new("kill")
-            .args([signal, &process])
-            .status();
-        assert!(sent.expect("there is a kill command").success());
-        let status = node.child.wait().await.expect("the process can be awaited");
+        node.console.process.signal(signal);
+        let (status, _) = node.console.ended();
         assert_eq!(status.code(), Some(0), "{signal}");
     }
 }
@@ -70,11 +66,11 @@ async fn a_node_that_cannot_start_says_why() {
         .expect("the address of the member")
         .trim_end_matches(',');
 
-    let taken = end_of(&["--data-dir", text(&two), "--http", http]).await;
+    let taken = end_of(&["--data-dir", text(&two), "--http", http]);
     assert_eq!(taken.0, Some(1), "{taken:?}");
     assert!(taken.1.contains("another address with --http"), "{taken:?}");
 
-    let wrong = end_of(&["--data-dir", text(&two), ANY[0], ANY[1], "--join", peer]).await;
+    let wrong = end_of(&["--data-dir", text(&two), ANY[0], ANY[1], "--join", peer]);
     assert_eq!(wrong.0, Some(1), "{wrong:?}");
     assert!(
         wrong.1.contains("the address that you also give to curl"),
@@ -82,15 +78,15 @@ async fn a_node_that_cannot_start_says_why() {
     );
 
     // This node creates a cluster of its own.
-    Process::start(&two, &ANY).await.kill().await;
-    let other = end_of(&["--data-dir", text(&two), ANY[0], ANY[1], "--join", http]).await;
+    Process::start(&two, &ANY).await.console.kill();
+    let other = end_of(&["--data-dir", text(&two), ANY[0], ANY[1], "--join", http]);
     assert_eq!(other.0, Some(1), "{other:?}");
     let conflict = format!("among the listed peers, {peer} belongs to cluster");
     assert!(other.1.contains(&conflict), "{other:?}");
 }
 
-#[tokio::test]
-async fn a_wrong_command_line_ends_with_code_2() {
+#[test]
+fn a_wrong_command_line_ends_with_code_2() {
     for (arguments, part) in [
         (&[][..], "--data-dir"),
         (&["--data-dir", "a", "--http", "8001"], "HOST:PORT"),
@@ -106,7 +102,7 @@ async fn a_wrong_command_line_ends_with_code_2() {
         ),
         (&["--demo", "--data-dir", "a"], "cannot be used with"),
     ] {
-        let (code, errors) = end_of(arguments).await;
+        let (code, errors) = end_of(arguments);
         assert_eq!(code, Some(2), "{arguments:?}: {errors}");
         assert!(errors.contains(part), "{arguments:?}: {errors}");
     }

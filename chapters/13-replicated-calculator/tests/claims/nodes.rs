@@ -1,77 +1,55 @@
 //! Test helpers: node processes and an HTTP client.
 
 use std::path::Path;
-use std::process::Stdio;
-use std::time::Duration;
+use std::process::Command;
 
 use axum::body::{Body, to_bytes};
 pub(crate) use axum::http::Method;
 use axum::http::{HeaderMap, Request, StatusCode};
+use harness::Console;
+pub(crate) use harness::{TIMEOUT as DEADLINE, poll::until};
 use hyper::client::conn::http1::handshake;
 use hyper_util::rt::TokioIo;
 use tempfile::TempDir;
-use tokio::io::{AsyncBufReadExt, BufReader};
 use tokio::net::TcpStream;
-use tokio::process::{Child, Command};
-use tokio::time::{Instant, sleep, timeout};
-
-pub(crate) const DEADLINE: Duration = Duration::from_secs(60);
+use tokio::task::spawn_blocking;
+use tokio::time::timeout;
 
 /// Returns a command that runs this chapter's program.
 pub(crate) fn program(arguments: &[&str]) -> Command {
     let mut command = Command::new(env!("CARGO_BIN_EXE_ch13-replicated-calculator"));
-    command
-        .args(arguments)
-        .env("RUST_LOG", "error")
-        .stdin(Stdio::null())
-        .stdout(Stdio::piped())
-        .stderr(Stdio::piped())
-        .kill_on_drop(true);
+    command.args(arguments).env("RUST_LOG", "error");
     command
 }
 
 /// Runs the program to completion, and returns its exit code and what it wrote to standard error.
-pub(crate) async fn end_of(arguments: &[&str]) -> (Option<i32>, String) {
-    let output = timeout(DEADLINE, program(arguments).output()).await;
-    let output = output
-        .expect("the program exits in time")
-        .expect("the program starts");
-    let errors = String::from_utf8(output.stderr).expect("stderr is UTF-8");
-    (output.status.code(), errors)
+pub(crate) fn end_of(arguments: &[&str]) -> (Option<i32>, String) {
+    let (code, _, errors) = harness::run(program(arguments), "");
+    (code, errors)
 }
 
 /// A running node, which is killed on drop.
 pub(crate) struct Process {
     pub(crate) http: String,
-    pub(crate) child: Child,
+    pub(crate) console: Console,
 }
 
 impl Process {
     /// Starts a node, and waits until it is ready.
     pub(crate) async fn start(directory: &Path, arguments: &[&str]) -> Process {
         let directory = directory.to_str().expect("the path is UTF-8");
-        let mut command = program(&[&["--data-dir", directory], arguments].concat());
-        let mut child = command
-            .stderr(Stdio::inherit())
-            .spawn()
-            .expect("the program starts");
-        let mut output = BufReader::new(child.stdout.take().expect("stdout is piped"));
-        let mut line = String::new();
-        let read = timeout(DEADLINE, output.read_line(&mut line)).await;
-        read.expect("the node is ready in time")
-            .expect("stdout can be read");
+        let mut console =
+            Console::start(program(&[&["--data-dir", directory], arguments].concat()));
+        // The test's clients keep running in the meantime.
+        let ready = spawn_blocking(|| (console.line(), console)).await;
+        let (line, console) = ready.expect("the node starts");
         let mut words = line.split_whitespace();
         let http = words.find_map(|word| word.strip_prefix("http://"));
         let http = http.unwrap_or_else(|| panic!("no address in {line:?}"));
         Process {
             http: http.to_owned(),
-            child,
+            console,
         }
-    }
-
-    /// Kills the node, as `kill -9` does.
-    pub(crate) async fn kill(&mut self) {
-        self.child.kill().await.expect("the process can be killed");
     }
 
     pub(crate) async fn get(&self, path: &str) -> Answer {
@@ -156,16 +134,4 @@ pub(crate) async fn ask(
         headers: parts.headers,
         body: String::from_utf8(body.to_vec())?,
     })
-}
-
-/// Polls `check` until it returns a value.
-pub(crate) async fn until<T>(what: &str, mut check: impl AsyncFnMut() -> Option<T>) -> T {
-    let deadline = Instant::now() + DEADLINE;
-    loop {
-        if let Some(found) = check().await {
-            return found;
-        }
-        assert!(Instant::now() < deadline, "timed out: {what}");
-        sleep(Duration::from_millis(20)).await;
-    }
 }

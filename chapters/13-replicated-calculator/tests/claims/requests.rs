@@ -109,7 +109,7 @@ async fn a_wrong_request_changes_nothing_and_gets_a_status_code_and_a_sentence()
 async fn a_node_without_a_majority_says_so_quickly() {
     let mut cluster = Cluster::start().await;
     for place in [1, 2] {
-        cluster.nodes[place].kill().await;
+        cluster.nodes[place].console.kill();
     }
     let alone = &cluster.nodes[0];
     let unhealthy = until("an answer other than 200", async || {

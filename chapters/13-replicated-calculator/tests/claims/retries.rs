@@ -28,7 +28,7 @@ async fn each_request_counts_once_although_leaders_are_killed() {
         let leader = leader.await - 1;
         // Release the clients, so that some requests are in flight when the leader is killed.
         begin.send(()).expect("the clients wait");
-        cluster.nodes[leader].kill().await;
+        cluster.nodes[leader].console.kill();
         cluster.restart(leader).await;
     }
     drop(begin);
@@ -55,7 +55,7 @@ async fn a_retry_is_never_told_that_an_applied_request_was_not_applied() {
     });
     let first = first.await;
     for node in &mut cluster.nodes {
-        node.kill().await;
+        node.console.kill();
     }
 
     // A node that restarts alone never finds a leader, so it sends no command anywhere.

@@ -3,9 +3,8 @@
 use std::ffi::OsStr;
 use std::fs;
 use std::io;
-use std::net::TcpListener;
 use std::path::Path;
-use std::process::{Child, Command, Stdio};
+use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
@@ -15,6 +14,7 @@ use ch15_etcd_clients::proto::etcdserverpb::request_op::Request;
 use ch15_etcd_clients::proto::etcdserverpb::{
     PutRequest, PutResponse, RangeRequest, RangeResponse, RequestOp, StatusRequest, TxnRequest,
 };
+use harness::{Process, free_address};
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 use tokio::task::JoinSet;
@@ -81,7 +81,7 @@ pub(crate) struct Measured {
 
 /// Three members, which are killed on drop.
 pub(crate) struct Cluster {
-    members: Vec<Child>,
+    members: Vec<Process>,
     urls: Vec<String>,
     /// The leader's URL.
     pub(crate) leader: String,
@@ -91,24 +91,9 @@ pub(crate) struct Cluster {
     random: StdRng,
 }
 
-impl Drop for Cluster {
-    fn drop(&mut self) {
-        for member in &mut self.members {
-            // It may already have exited.
-            let _ = member.kill();
-            let _ = member.wait();
-        }
-    }
-}
-
 impl Cluster {
     pub(crate) async fn start(program: &OsStr, options: &[&str], directory: &Path) -> Result<Self> {
-        let listeners: io::Result<Vec<TcpListener>> =
-            (0..6).map(|_| TcpListener::bind("127.0.0.1:0")).collect();
-        let listeners = listeners?;
-        let addresses: io::Result<Vec<_>> = listeners.iter().map(TcpListener::local_addr).collect();
-        let urls: Vec<String> = addresses?.iter().map(|at| format!("http://{at}")).collect();
-        drop(listeners);
+        let urls = [(); 6].map(|()| format!("http://{}", free_address()));
         let (clients, peers) = urls.split_at(3);
         let names = ["one", "three", "two"];
         let all = names
@@ -140,7 +125,7 @@ impl Cluster {
                 peer,
             ]);
             command.args(options).stdout(Stdio::null());
-            cluster.members.push(command.spawn()?);
+            cluster.members.push(Process::start(&mut command)?);
         }
         let begin = Instant::now();
         while let Err(error) = cluster.find_leader().await {
@@ -271,20 +256,8 @@ impl Cluster {
 
     /// The CPU time that the members have used so far, in seconds. Only available on Linux.
     fn processor_time(&self) -> f64 {
-        const TICKS_PER_SECOND: f64 = 100.0;
-        let ticks = |member: &Child| -> Option<f64> {
-            let stat = fs::read_to_string(format!("/proc/{}/stat", member.id())).ok()?;
-            // The program's name may contain spaces.
-            let (_, fields) = stat.rsplit_once(')')?;
-            let fields: Vec<&str> = fields.split_whitespace().collect();
-            let number = |at: usize| fields.get(at)?.parse::<f64>().ok();
-            Some(number(11)? + number(12)?)
-        };
-        let all = self
-            .members
-            .iter()
-            .map(|member| ticks(member).unwrap_or(f64::NAN));
-        all.sum::<f64>() / TICKS_PER_SECOND
+        let times = self.members.iter().map(Process::cpu_time);
+        times.sum::<Option<f64>>().unwrap_or(f64::NAN)
     }
 
     /// The members' total number of context switches so far. Only available on Linux.
@@ -299,7 +272,7 @@ impl Cluster {
                     .sum(),
             )
         };
-        let of_member = |member: &Child| {
+        let of_member = |member: &Process| {
             let threads = fs::read_dir(format!("/proc/{}/task", member.id()));
             // A thread may have exited in the meantime.
             threads.map_or(f64::NAN, |threads| threads.filter_map(of_thread).sum())

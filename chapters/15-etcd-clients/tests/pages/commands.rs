@@ -1,11 +1,11 @@
 //! Tests the `etcdctl` commands in chapter 15.
 
-use std::io::{BufRead, BufReader};
 use std::path::Path;
-use std::process::{Command, Stdio};
-use std::sync::mpsc;
+use std::process::Command;
 
-use crate::programs::{Member, Running, TIMEOUT, blocks, find, page};
+use harness::{Console, needs};
+
+use crate::programs::{Member, blocks, page};
 use crate::small::Server;
 
 /// The page uses the small server before this heading, and the complete one after it.
@@ -13,7 +13,7 @@ const HEADING: &str = "\n## The complete server\n";
 
 #[test]
 fn etcdctl_prints_what_the_page_shows() {
-    let Some(etcdctl) = find("etcdctl") else {
+    let Some(etcdctl) = needs::program("etcdctl") else {
         return;
     };
     let page = page("15-etcd-clients.md");
@@ -46,18 +46,8 @@ fn run(etcdctl: &Path, endpoint: &str, arguments: &str, lines: usize) -> Vec<Str
     command
         .env("ETCDCTL_API", "3")
         .env("ETCDCTL_ENDPOINTS", endpoint)
-        .args(arguments.split_whitespace())
-        .stdout(Stdio::piped());
-    let mut running = Running::start(&mut command);
-    let output = running.0.stdout.take().expect("stdout is a pipe");
-    let (read, printed) = mpsc::channel();
-    std::thread::spawn(move || {
-        let output = BufReader::new(output).lines().take(lines);
-        // If the receiver is gone, the test has already failed.
-        let _ = read.send(output.collect::<Result<Vec<_>, _>>());
-    });
-    let printed = printed.recv_timeout(TIMEOUT);
-    let printed =
-        printed.unwrap_or_else(|_| panic!("etcdctl {arguments}: fewer than {lines} lines"));
-    printed.expect("the output is text")
+        .args(arguments.split_whitespace());
+    let mut console = Console::start(command);
+    console.end_input();
+    (0..lines).map_while(|_| console.next_line()).collect()
 }

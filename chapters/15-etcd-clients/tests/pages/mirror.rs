@@ -1,10 +1,12 @@
 //! Tests the page "Moving to etcd and back" by copying keys while clients use them.
 
-use std::net::TcpListener;
 use std::path::Path;
-use std::process::{Command, Stdio};
+use std::process::Command;
 
-use crate::programs::{Member, Running, find, wait_until};
+use harness::poll::blocking::until;
+use harness::{Console, free_address, needs};
+
+use crate::programs::Member;
 
 /// A server, with the `etcdctl` to use for it.
 struct Endpoint<'e> {
@@ -22,16 +24,15 @@ impl Endpoint<'_> {
         command
     }
 
-    /// Runs `etcdctl`, and returns its output, or an empty string if it fails.
-    fn ask(&self, arguments: &str) -> String {
-        let output = self.command(arguments).output().expect("etcdctl starts");
-        String::from_utf8(output.stdout).expect("the output is text")
+    /// Runs `etcdctl`, and returns its output unless it fails or prints nothing.
+    fn ask(&self, arguments: &str) -> Option<String> {
+        let output = harness::output(&mut self.command(arguments));
+        output.ok().filter(|output| !output.is_empty())
     }
 
     fn run(&self, arguments: &str) -> String {
         let output = self.ask(arguments);
-        assert!(!output.is_empty(), "`etcdctl {arguments}` failed");
-        output
+        output.unwrap_or_else(|| panic!("`etcdctl {arguments}` failed"))
     }
 
     fn keys(&self) -> String {
@@ -40,31 +41,24 @@ impl Endpoint<'_> {
 
     /// Copies everything to another server, as the page describes.
     fn copy_to(&self, other: &Endpoint) {
-        let mut mirror = self.command(&format!("make-mirror {}", other.address));
-        let mirror = Running::start(mirror.stdout(Stdio::null()));
+        let mirror = Console::start(self.command(&format!("make-mirror {}", other.address)));
         // While the mirror runs, a client still uses the old server.
         let first = self.run("get --from-key a --limit 1");
         let first = first.lines().next().expect("there is a key");
-        wait_until("the old keys are there", || {
-            !other.ask(&format!("get {first}")).is_empty()
-        });
+        until("the old keys", || other.ask(&format!("get {first}")));
         self.run("put color green");
         self.run("del size");
         self.run("put zz-moved yes");
         // Changes arrive in order, so it is enough to wait for the last one.
-        wait_until("the last change is there", || {
-            !other.ask("get zz-moved").is_empty()
-        });
+        until("the last change", || other.ask("get zz-moved"));
         drop(mirror);
         assert_eq!(self.keys(), other.keys());
     }
 }
 
 /// Starts etcd with its data in `directory`. Returns the process and its client address.
-fn start_etcd(program: &Path, directory: &Path) -> (Running, String) {
-    let listeners = [(); 2].map(|()| TcpListener::bind("127.0.0.1:0").expect("a free port"));
-    let [clients, peers] =
-        listeners.map(|listener| listener.local_addr().expect("a bound port").to_string());
+fn start_etcd(program: &Path, directory: &Path) -> (Console, String) {
+    let (clients, peers) = (free_address(), free_address());
     let mut command = Command::new(program);
     command
         .arg("--data-dir")
@@ -73,14 +67,13 @@ fn start_etcd(program: &Path, directory: &Path) -> (Running, String) {
         .arg(format!("--advertise-client-urls=http://{clients}"))
         .arg(format!("--listen-peer-urls=http://{peers}"))
         .arg(format!("--initial-advertise-peer-urls=http://{peers}"))
-        .arg(format!("--initial-cluster=default=http://{peers}"))
-        .stdout(Stdio::null());
-    (Running::start(&mut command), clients)
+        .arg(format!("--initial-cluster=default=http://{peers}"));
+    (Console::start(command), clients)
 }
 
 #[test]
 fn make_mirror_moves_keys_to_etcd_and_back_but_no_leases() {
-    let (Some(etcdctl), Some(etcd)) = (find("etcdctl"), find("etcd")) else {
+    let (Some(etcdctl), Some(etcd)) = (needs::program("etcdctl"), needs::program("etcd")) else {
         return;
     };
     let at = |address| Endpoint {
@@ -91,7 +84,7 @@ fn make_mirror_moves_keys_to_etcd_and_back_but_no_leases() {
     let directory = tempfile::tempdir().expect("a temporary directory");
     let (_running, address) = start_etcd(&etcd, directory.path());
     let (first, etcd, last) = (at(first.address()), at(address), at(last.address()));
-    wait_until("etcd answers", || !etcd.ask("member list").is_empty());
+    until("etcd to answer", || etcd.ask("member list"));
 
     let granted = first.run("lease grant 600");
     let lease = granted.split_whitespace().nth(1).expect("a lease id");

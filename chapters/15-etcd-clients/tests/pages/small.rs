@@ -1,9 +1,8 @@
 //! Tests the small server as a cluster of processes. The client is generated from the complete API,
 //! so these tests also check the field numbers in the small server's `etcd.proto`.
 
-use std::io::{BufRead, BufReader};
 use std::path::Path;
-use std::process::{Command, Stdio};
+use std::process::Command;
 
 use ch14_key_value_store::small::{Keys, Operation, Store, Txn};
 use ch15_etcd_clients::proto::etcdserverpb::kv_client::KvClient;
@@ -14,6 +13,7 @@ use ch15_etcd_clients::proto::etcdserverpb::{
     WatchResponse,
 };
 use ch15_etcd_clients::proto::mvccpb::event::EventType;
+use harness::{Console, TIMEOUT};
 use raft_node::Node;
 use tokio::sync::mpsc;
 use tokio::time::timeout;
@@ -21,11 +21,9 @@ use tokio_stream::wrappers::UnboundedReceiverStream;
 use tonic::transport::{Channel, Endpoint};
 use tonic::{Code, Status, Streaming};
 
-use crate::programs::{Running, TIMEOUT};
-
 /// A running `small-etcd`. Dropping it kills the process, as `kill -9` does.
 pub(crate) struct Server {
-    _process: Running,
+    _process: Console,
     /// The address for other nodes.
     address: String,
     pub(crate) clients: String,
@@ -36,25 +34,16 @@ impl Server {
         Server::wait_for(Server::spawn(directory, join))
     }
 
-    fn spawn(directory: &Path, join: Option<&Server>) -> Running {
-        Running::start(
-            Command::new(env!("CARGO_BIN_EXE_small-etcd"))
-                .arg(directory)
-                .arg("--clients=127.0.0.1:0")
-                .args(join.map(|member| format!("--join={}", member.address)))
-                .stdout(Stdio::piped()),
-        )
+    fn spawn(directory: &Path, join: Option<&Server>) -> Console {
+        let mut command = Command::new(env!("CARGO_BIN_EXE_small-etcd"));
+        command.arg(directory).arg("--clients=127.0.0.1:0");
+        command.args(join.map(|member| format!("--join={}", member.address)));
+        Console::start(command)
     }
 
-    fn wait_for(mut process: Running) -> Self {
-        let output = BufReader::new(process.0.stdout.take().unwrap());
-        let (sender, lines) = std::sync::mpsc::channel();
-        std::thread::spawn(move || {
-            let mut lines = output.lines().map_while(Result::ok);
-            lines.try_for_each(|line| sender.send(line))
-        });
+    fn wait_for(mut process: Console) -> Self {
         let [address, clients] = [(); 2].map(|()| {
-            let line = lines.recv_timeout(TIMEOUT).expect("the server starts");
+            let line = process.line();
             line.split_once(" at ").expect(&line).1.to_owned()
         });
         Server {

@@ -9,12 +9,11 @@ use ch16_gossip::repair::Health;
 use ch16_gossip::store::Store;
 use ch16_gossip::{Args, Report};
 use clap::Parser;
+use harness::free_address;
+use harness::poll::eventually;
 use raft_kernel::Change;
 use raft_node::{Error, Reason};
 use tempfile::TempDir;
-
-use crate::eventually;
-use crate::program::free_address;
 
 struct Cluster {
     root: TempDir,

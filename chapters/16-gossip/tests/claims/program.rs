@@ -1,37 +1,14 @@
 //! The program, as an operator uses it.
 
-use std::fs::{self, File};
-use std::net::{TcpListener, UdpSocket};
-use std::process::{Child, Command, Stdio};
-use std::sync::atomic::{AtomicU32, Ordering};
+use std::fs;
+use std::process::Command;
 
+use harness::poll::eventually;
+use harness::{Process, free_address};
 use tempfile::TempDir;
-
-use crate::eventually;
 
 /// A working directory for commands, with two gossip keys.
 struct Site(TempDir);
-
-/// A process that is killed on drop.
-struct Process(Child);
-
-impl Drop for Process {
-    fn drop(&mut self) {
-        let _ = (self.0.kill(), self.0.wait());
-    }
-}
-
-/// Returns a free address. Its port is below the ephemeral range, so it stays free.
-pub(crate) fn free_address() -> String {
-    static NEXT: AtomicU32 = AtomicU32::new(0);
-    loop {
-        let port = 10_000 + std::process::id() % 100 * 100 + NEXT.fetch_add(1, Ordering::Relaxed);
-        let address = format!("127.0.0.1:{port}");
-        if TcpListener::bind(&address).is_ok() && UdpSocket::bind(&address).is_ok() {
-            return address;
-        }
-    }
-}
 
 impl Site {
     fn new() -> Self {
@@ -66,19 +43,14 @@ impl Site {
     }
 
     fn start(&self, name: &str, address: &str) -> Process {
-        let log = File::create(self.0.path().join(name)).expect("the directory is writable");
         let mut command = self.command(&format!(
             "--name {name} --listen-peer-urls {address} --listen-client-urls 127.0.0.1:0 \
              --discover file:nodes --gossip-key-file key --gossip-period 50ms \
              --replace-after 300ms --election-timeout 300"
         ));
-        Process(
-            command
-                .stdout(Stdio::null())
-                .stderr(log)
-                .spawn()
-                .expect("the program starts"),
-        )
+        // A node that starts again gets an empty log.
+        self.write(name, "");
+        Process::with_log(&mut command, &self.0.path().join(name)).expect("the program starts")
     }
 
     async fn logs(&self, name: &str, text: &str) {

@@ -1,35 +1,15 @@
 //! Runs six small detectors, and prints what each of them believes.
 
-// ANCHOR: options
+pub mod detector;
+pub mod network;
+pub mod rumour;
+
 use std::io::{self, Write};
 
-use ch16_gossip::detector::{Detector, PERIOD};
-use ch16_gossip::network::Network;
-use ch16_gossip::rumour::State;
 use clap::{Parser, ValueEnum, value_parser};
-
-/// Chapter 16: six nodes detect failures, in virtual time.
-#[derive(Parser)]
-struct Options {
-    /// What happens in period 3
-    fault: Fault,
-    /// The percentage of messages that the network drops
-    #[arg(long, default_value_t = 0, value_parser = value_parser!(u8).range(..=100))]
-    drop_percent: u8,
-    /// The same seed gives the same run
-    #[arg(long, default_value_t = 1)]
-    seed: u64,
-}
-
-#[derive(Clone, Copy, ValueEnum)]
-enum Fault {
-    /// Nothing
-    None,
-    /// Node 6 crashes
-    Crash,
-    /// Nodes 4 to 6 are cut off until period 30
-    Partition,
-}
+use detector::{Detector, PERIOD};
+use network::Network;
+use rumour::State;
 
 fn main() -> io::Result<()> {
     match run(&Options::parse(), &mut io::stdout()) {
@@ -37,9 +17,7 @@ fn main() -> io::Result<()> {
         result => result,
     }
 }
-// ANCHOR_END: options
 
-// ANCHOR: run
 fn run(options: &Options, out: &mut impl Write) -> io::Result<()> {
     let mut network = Network::new(6, options.seed);
     network.drop_percent = options.drop_percent;
@@ -77,4 +55,28 @@ fn draw(detector: &Detector) -> String {
     });
     symbols.collect()
 }
-// ANCHOR_END: run
+
+// ANCHOR: options
+/// Chapter 16: six nodes detect failures, in virtual time.
+#[derive(Parser)]
+struct Options {
+    /// What happens in period 3
+    fault: Fault,
+    /// The percentage of messages that the network drops
+    #[arg(long, default_value_t = 0, value_parser = value_parser!(u8).range(..=100))]
+    drop_percent: u8,
+    /// The same seed gives the same run
+    #[arg(long, default_value_t = 1)]
+    seed: u64,
+}
+
+#[derive(Clone, Copy, ValueEnum)]
+enum Fault {
+    /// Nothing
+    None,
+    /// Node 6 crashes
+    Crash,
+    /// Nodes 4 to 6 are cut off until period 30
+    Partition,
+}
+// ANCHOR_END: options

@@ -1,6 +1,6 @@
+// ANCHOR: rumour
 //! What nodes tell each other, and which of two rumours to believe.
 
-// ANCHOR: rumour
 /// The id of a node.
 pub type NodeId = u64;
 

@@ -1,6 +1,6 @@
+// ANCHOR: service
 //! The service `KV`. It ignores the options that `etcd.proto` does not declare, such as `limit`.
 
-// ANCHOR: service
 use raft_node::Node;
 use tonic::{Request, Response, Status};
 

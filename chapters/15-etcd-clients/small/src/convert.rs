@@ -1,6 +1,6 @@
+// ANCHOR: convert
 //! Translates between etcd's messages and the types of the store.
 
-// ANCHOR: convert
 use bytes::Bytes;
 use raft_node::{Error, Node};
 use tonic::Status;

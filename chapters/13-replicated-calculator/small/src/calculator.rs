@@ -1,3 +1,4 @@
+// ANCHOR: calculator
 //! The state machine: a single number that clients add to and subtract from.
 
 use std::fmt;
@@ -5,7 +6,6 @@ use std::fmt;
 use raft_node::StateMachine;
 use serde::{Deserialize, Serialize};
 
-// ANCHOR: calculator
 /// The replicated state.
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub struct Calculator {
@@ -43,6 +43,7 @@ impl StateMachine for Calculator {
 }
 // ANCHOR_END: calculator
 
+// ANCHOR: test
 impl Calculator {
     /// The current value.
     pub fn value(&self) -> i64 {
@@ -78,3 +79,4 @@ mod tests {
         assert_eq!(calculator.apply(Command::Add(i64::MAX)), Ok(i64::MAX - 5));
     }
 }
+// ANCHOR_END: test

@@ -1,6 +1,5 @@
 //! Turns a line of text into a read or a transaction.
 
-// ANCHOR: run
 use std::error::Error;
 
 use bytes::Bytes;
@@ -30,7 +29,6 @@ pub(crate) async fn run(node: &Node<Store>, line: &str) -> Result<Vec<String>> {
         }
     }
 }
-// ANCHOR_END: run
 
 // ANCHOR: get
 async fn get(node: &Node<Store>, keys: Keys, at: Option<Revision>) -> Result<Vec<String>> {
@@ -48,18 +46,28 @@ fn show(state: &KeyValue) -> String {
         version => format!("{key} = {value}  (revision {revision}, version {version})"),
     }
 }
+
+fn parse_keys(word: &str) -> Keys {
+    match word.strip_suffix('*') {
+        Some(prefix) => Keys::prefix(prefix.as_bytes()),
+        None => Keys::one(word.as_bytes()),
+    }
+}
+
+fn bytes(word: &str) -> Bytes {
+    Bytes::copy_from_slice(word.as_bytes())
+}
 // ANCHOR_END: get
 
 // ANCHOR: parse
 pub(crate) const HELP: &str = "\
 get KEYS [at REVISION] | history KEYS | put KEY VALUE | del KEYS
-if KEY is REVISION [if ...] OPERATION ... [else OPERATION ...]
+if KEY revision REVISION [if ...] OPERATION ... [else OPERATION ...]
 KEYS is a key, or a prefix followed by *. An OPERATION is a put, a del or a get.";
 
 fn parse_txn(mut words: &[&str]) -> Result<Txn> {
-    let bytes = |word: &str| Bytes::copy_from_slice(word.as_bytes());
     let mut txn = Txn::default();
-    while let ["if", key, "is", revision, rest @ ..] = words {
+    while let ["if", key, "revision" | "is", revision, rest @ ..] = words {
         txn.compare.push((bytes(key), revision.parse()?));
         words = rest;
     }
@@ -79,12 +87,5 @@ fn parse_txn(mut words: &[&str]) -> Result<Txn> {
         words = rest;
     }
     Ok(txn)
-}
-
-fn parse_keys(word: &str) -> Keys {
-    match word.strip_suffix('*') {
-        Some(prefix) => Keys::prefix(prefix.as_bytes()),
-        None => Keys::one(word.as_bytes()),
-    }
 }
 // ANCHOR_END: parse

@@ -1,15 +1,13 @@
-//! The small store of chapter 14 behind three calls of etcd's API: `Put`, `Range` and `Watch`.
+//! The small store as a node of a cluster, behind a part of etcd's API.
 
-// In a crate of your own, this line is `mod store;`.
-use ch14_key_value_store::small as store;
-
-// ANCHOR: options
 mod convert;
 mod kv;
-mod watch;
+pub mod store;
+pub mod watch;
+mod watches;
 
-#[allow(unreachable_pub, clippy::pedantic, reason = "generated code")]
-mod proto {
+#[allow(missing_docs, clippy::pedantic, reason = "generated code")]
+pub mod proto {
     tonic::include_proto!("etcdserverpb");
 }
 
@@ -18,7 +16,8 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 
 use clap::Parser;
-use proto::{kv_server::KvServer, watch_server::WatchServer};
+use proto::kv_server::KvServer;
+use proto::watch_server::WatchServer;
 use raft_node::Node;
 use tonic::transport::{Server, server::TcpIncoming};
 
@@ -46,9 +45,7 @@ async fn main() -> ExitCode {
     }
     ExitCode::SUCCESS
 }
-// ANCHOR_END: options
 
-// ANCHOR: run
 async fn run(options: Options) -> Result<(), Box<dyn std::error::Error>> {
     let clients = TcpIncoming::bind(options.clients)
         .map_err(|error| format!("cannot listen for clients at {}: {error}", options.clients))?;
@@ -57,16 +54,22 @@ async fn run(options: Options) -> Result<(), Box<dyn std::error::Error>> {
         builder = builder.join(member);
     }
     let node = builder.start().await?;
-    node.joined().await?;
-    println!("node {} at {}", node.id(), node.address());
-    println!("clients at {}", clients.local_addr()?);
+    let address = clients.local_addr()?;
     let server = Server::builder()
         .add_service(KvServer::new(kv::KvService(node.clone())))
-        .add_service(WatchServer::new(watch::WatchService(node.clone())))
+        .add_service(WatchServer::new(watches::WatchService(node.clone())))
         .serve_with_incoming(clients.with_nodelay(Some(true)));
+    let report = async {
+        eprintln!("waiting for a leader");
+        if node.joined().await.is_ok() {
+            println!("node {} at {}", node.id(), node.address());
+            println!("clients at {address}");
+        }
+        node.stopped_because().await
+    };
+    // The server does not wait for `joined`, because a stale read needs no leader.
     tokio::select! {
         result = server => Ok(result?),
-        reason = node.stopped_because() => Err(reason.into()),
+        reason = report => Err(reason.into()),
     }
 }
-// ANCHOR_END: run

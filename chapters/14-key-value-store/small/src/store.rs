@@ -1,8 +1,8 @@
+// ANCHOR: key_value
 //! The small store: revisions, ranges and transactions in one map.
 //!
 //! It leaves out compaction, leases and every limit. All changes stay in memory forever.
 
-// ANCHOR: key_value
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
@@ -70,6 +70,46 @@ fn state_at(changes: &[KeyValue], revision: Revision) -> Option<&KeyValue> {
     changes[..end].last().filter(|change| change.version > 0)
 }
 // ANCHOR_END: put
+
+/// Something that the store can do.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub enum Operation {
+    /// Writes a key and its value.
+    Put(Bytes, Bytes),
+    /// Deletes keys.
+    Delete(Keys),
+    /// Reads keys. It sees the effects of the operations before it.
+    Get(Keys),
+}
+
+impl StateMachine for Store {
+    type Command = Txn;
+    type Output = Outcome;
+
+    fn apply(&mut self, txn: Txn) -> Outcome {
+        let succeeded = txn.compare.iter().all(|(key, expected)| {
+            let changes = self.history.get(key);
+            let state = changes.and_then(|changes| state_at(changes, self.revision));
+            state.map_or(0, |state| state.mod_revision) == *expected
+        });
+        let operations = if succeeded { txn.success } else { txn.failure };
+        // All changes share this revision. The store reaches it only if something changes.
+        let next = self.revision + 1;
+        let mut found = Vec::new();
+        for operation in operations {
+            match operation {
+                Operation::Put(key, value) => self.put(key, value, next),
+                Operation::Delete(keys) => self.delete(&keys, next),
+                Operation::Get(keys) => found.extend(self.states(&keys, next)),
+            }
+        }
+        Outcome {
+            succeeded,
+            revision: self.revision,
+            found,
+        }
+    }
+}
 
 // ANCHOR: keys
 /// A range of keys, in byte order.
@@ -169,17 +209,6 @@ pub struct Txn {
     pub failure: Vec<Operation>,
 }
 
-/// One step of a transaction.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub enum Operation {
-    /// Writes a key and its value.
-    Put(Bytes, Bytes),
-    /// Deletes keys.
-    Delete(Keys),
-    /// Reads keys. It sees the effects of the steps before it.
-    Get(Keys),
-}
-
 /// The result of a transaction.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Outcome {
@@ -191,34 +220,3 @@ pub struct Outcome {
     pub found: Vec<KeyValue>,
 }
 // ANCHOR_END: txn
-
-// ANCHOR: apply
-impl StateMachine for Store {
-    type Command = Txn;
-    type Output = Outcome;
-
-    fn apply(&mut self, txn: Txn) -> Outcome {
-        let succeeded = txn.compare.iter().all(|(key, expected)| {
-            let changes = self.history.get(key);
-            let state = changes.and_then(|changes| state_at(changes, self.revision));
-            state.map_or(0, |state| state.mod_revision) == *expected
-        });
-        let operations = if succeeded { txn.success } else { txn.failure };
-        // All changes share this revision. The store reaches it only if something changes.
-        let next = self.revision + 1;
-        let mut found = Vec::new();
-        for operation in operations {
-            match operation {
-                Operation::Put(key, value) => self.put(key, value, next),
-                Operation::Delete(keys) => self.delete(&keys, next),
-                Operation::Get(keys) => found.extend(self.states(&keys, next)),
-            }
-        }
-        Outcome {
-            succeeded,
-            revision: self.revision,
-            found,
-        }
-    }
-}
-// ANCHOR_END: apply

@@ -1,16 +1,5 @@
 //! A small failure detector: SWIM (Das, Gupta and Motivala, 2002), sections 3.1 and 4.
-//!
-//! Like the engine, a [`Detector`] has no clock and no socket. It receives ticks and messages, and
-//! returns the messages to send.
-//!
-//! It leaves out:
-//!
-//! - a way back for a node that was declared gone, so a long partition never heals;
-//! - limits: it never forgets a node, and a message carries all recent rumours;
-//! - sequence numbers, so a very late acknowledgement can pass for the answer to a later ping;
-//! - encoding and authentication: it believes every message.
 
-// ANCHOR: detector
 use std::collections::BTreeMap;
 
 use rand::SeedableRng;
@@ -47,10 +36,8 @@ struct Belief {
     /// How many more messages will carry the rumour.
     repeats: u64,
 }
-// ANCHOR_END: detector
 
 impl Detector {
-    // ANCHOR: new
     /// Creates the detector of node `id`, which believes that all `members` are alive.
     pub fn new(id: NodeId, members: &[NodeId], seed: u64) -> Self {
         let alive = |&node| {
@@ -75,9 +62,76 @@ impl Detector {
     pub fn view(&self) -> impl Iterator<Item = Rumour> {
         self.beliefs.values().map(|belief| belief.rumour)
     }
-    // ANCHOR_END: new
+}
 
-    // ANCHOR: tick
+impl Detector {
+    /// Believes a rumour if it is news. Refutes it if it is a suspicion of this node.
+    fn hear(&mut self, mut rumour: Rumour) {
+        let old = self.beliefs.get(&rumour.node);
+        if old.is_some_and(|old| !rumour.overrides(old.rumour)) {
+            return;
+        }
+        if rumour.node == self.id && rumour.state == State::Suspected {
+            rumour.state = State::Alive;
+            rumour.refutations = rumour.refutations.saturating_add(1);
+        }
+        let belief = Belief {
+            rumour,
+            since: self.now,
+            repeats: self.rounds(),
+        };
+        self.beliefs.insert(rumour.node, belief);
+    }
+
+    /// How often a rumour is repeated, and how many periods a suspected node has to refute it.
+    fn rounds(&self) -> u64 {
+        let doublings = (self.beliefs.len() + 1).next_power_of_two().ilog2();
+        2 * u64::from(doublings)
+    }
+}
+
+impl Detector {
+    /// Handles a message, and returns the message to send because of it.
+    pub fn step(&mut self, message: &Message) -> Option<Message> {
+        for &rumour in &message.rumours {
+            self.hear(rumour);
+        }
+        match message.body {
+            Body::Ping(check) if check.target == self.id => {
+                Some(self.message(message.from, Body::Ack(check)))
+            }
+            Body::Ping(_) => None,
+            Body::PingRequest(check) => Some(self.message(check.target, Body::Ping(check))),
+            Body::Ack(check) if check.origin != self.id => {
+                Some(self.message(check.origin, Body::Ack(check)))
+            }
+            Body::Ack(check) => {
+                self.unanswered.take_if(|waiting| *waiting == check);
+                None
+            }
+        }
+    }
+
+    /// Creates a message with the recent news, and with the rumours about its sender and receiver.
+    fn message(&mut self, to: NodeId, body: Body) -> Message {
+        let mut rumours = Vec::new();
+        for (&node, belief) in &mut self.beliefs {
+            if belief.repeats > 0 || node == self.id || node == to {
+                belief.repeats = belief.repeats.saturating_sub(1);
+                rumours.push(belief.rumour);
+            }
+        }
+        Message {
+            from: self.id,
+            to,
+            body,
+            rumours,
+        }
+    }
+}
+
+// ANCHOR: tick
+impl Detector {
     /// Lets one tick pass, and returns the messages to send.
     pub fn tick(&mut self) -> Vec<Message> {
         let phase = self.now % PERIOD;
@@ -97,9 +151,11 @@ impl Detector {
             _ => Vec::new(),
         }
     }
-    // ANCHOR_END: tick
+}
+// ANCHOR_END: tick
 
-    // ANCHOR: ping_next
+// ANCHOR: ping_next
+impl Detector {
     fn ping_next(&mut self) -> Option<Message> {
         let is_gone = |node: &NodeId| self.beliefs[node].rumour.state == State::Gone;
         self.to_ping.retain(|node| !is_gone(node));
@@ -121,32 +177,11 @@ impl Detector {
         others.shuffle(&mut self.random);
         others
     }
-    // ANCHOR_END: ping_next
+}
+// ANCHOR_END: ping_next
 
-    // ANCHOR: step
-    /// Handles a message, and returns the message to send because of it.
-    pub fn step(&mut self, message: &Message) -> Option<Message> {
-        for &rumour in &message.rumours {
-            self.hear(rumour);
-        }
-        match message.body {
-            Body::Ping(check) if check.target == self.id => {
-                Some(self.message(message.from, Body::Ack(check)))
-            }
-            Body::Ping(_) => None,
-            Body::PingRequest(check) => Some(self.message(check.target, Body::Ping(check))),
-            Body::Ack(check) if check.origin != self.id => {
-                Some(self.message(check.origin, Body::Ack(check)))
-            }
-            Body::Ack(check) => {
-                self.unanswered.take_if(|waiting| *waiting == check);
-                None
-            }
-        }
-    }
-    // ANCHOR_END: step
-
-    // ANCHOR: end_period
+// ANCHOR: end_period
+impl Detector {
     /// Suspects the node that did not answer, and gives up on those that stayed suspected.
     fn end_period(&mut self) {
         if let Some(check) = self.unanswered.take() {
@@ -164,48 +199,5 @@ impl Detector {
             self.hear(rumour);
         }
     }
-
-    /// How often a rumour is repeated, and how many periods a suspected node has to refute it.
-    fn rounds(&self) -> u64 {
-        let doublings = (self.beliefs.len() + 1).next_power_of_two().ilog2();
-        2 * u64::from(doublings)
-    }
-    // ANCHOR_END: end_period
-
-    // ANCHOR: hear
-    /// Believes a rumour if it is news. Refutes it if it is a suspicion of this node.
-    fn hear(&mut self, mut rumour: Rumour) {
-        let old = self.beliefs.get(&rumour.node);
-        if old.is_some_and(|old| !rumour.overrides(old.rumour)) {
-            return;
-        }
-        if rumour.node == self.id && rumour.state == State::Suspected {
-            rumour.state = State::Alive;
-            rumour.refutations = rumour.refutations.saturating_add(1);
-        }
-        let belief = Belief {
-            rumour,
-            since: self.now,
-            repeats: self.rounds(),
-        };
-        self.beliefs.insert(rumour.node, belief);
-    }
-
-    /// Creates a message with the recent news, and with the rumours about its sender and receiver.
-    fn message(&mut self, to: NodeId, body: Body) -> Message {
-        let mut rumours = Vec::new();
-        for (&node, belief) in &mut self.beliefs {
-            if belief.repeats > 0 || node == self.id || node == to {
-                belief.repeats = belief.repeats.saturating_sub(1);
-                rumours.push(belief.rumour);
-            }
-        }
-        Message {
-            from: self.id,
-            to,
-            body,
-            rumours,
-        }
-    }
-    // ANCHOR_END: hear
 }
+// ANCHOR_END: end_period

@@ -1,10 +1,7 @@
 //! The small store as a node of a cluster, with a shell on standard input.
 
-// In a crate of your own, this line is `mod store;`.
-use ch14_key_value_store::small as store;
-
-// ANCHOR: options
 mod shell;
+pub mod store;
 
 use std::io::{Write, stdin, stdout};
 use std::path::PathBuf;
@@ -35,15 +32,14 @@ async fn main() -> ExitCode {
     }
     ExitCode::SUCCESS
 }
-// ANCHOR_END: options
 
-// ANCHOR: run
 async fn run(options: Options) -> shell::Result<()> {
     let mut builder = Node::<store::Store>::open(options.directory).listen(options.listen);
     if let Some(member) = options.join {
         builder = builder.join(member);
     }
     let node = builder.start().await?;
+    eprintln!("waiting for a leader");
     node.joined().await?;
     writeln!(stdout(), "node {} at {}", node.id(), node.address())?;
     for line in stdin().lines() {
@@ -55,4 +51,3 @@ async fn run(options: Options) -> shell::Result<()> {
     node.stop().await;
     Ok(())
 }
-// ANCHOR_END: run

@@ -1,0 +1,10 @@
+// `protox` reads the description, so `protoc` need not be installed.
+fn main() -> Result<(), Box<dyn std::error::Error>> {
+    let folder = std::path::absolute("proto")?;
+    println!("cargo::rerun-if-changed={}", folder.display());
+    tonic_prost_build::configure()
+        .build_client(false)
+        .bytes(".")
+        .compile_fds(protox::compile(["etcd.proto"], [folder])?)?;
+    Ok(())
+}
