@@ -1,0 +1,59 @@
+//! The files of a reader's crate.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::io;
+use std::path::Path;
+
+/// What cargo adds to a crate when it builds it.
+const GENERATED: [&str; 2] = ["Cargo.lock", "target"];
+
+/// The source files of a crate, as the reader types them: without the book's anchor comments.
+#[derive(Debug, Default)]
+pub struct Sources {
+    /// The text of each file, by its path in the crate. The separator is `/`.
+    pub files: BTreeMap<String, String>,
+}
+
+impl Sources {
+    /// Reads all files in `folder`, except hidden and generated ones.
+    pub fn read(folder: &Path) -> io::Result<Self> {
+        let mut sources = Self::default();
+        sources.add_folder(folder, "")?;
+        Ok(sources)
+    }
+
+    fn add_folder(&mut self, folder: &Path, prefix: &str) -> io::Result<()> {
+        for entry in fs::read_dir(folder)? {
+            let entry = entry?;
+            let name = entry.file_name().to_string_lossy().into_owned();
+            if name.starts_with('.') || GENERATED.contains(&name.as_str()) {
+                continue;
+            }
+            let path = entry.path();
+            if path.is_dir() {
+                self.add_folder(&path, &format!("{prefix}{name}/"))?;
+            } else {
+                let text = without_anchors(&fs::read_to_string(path)?);
+                self.files.insert(format!("{prefix}{name}"), text);
+            }
+        }
+        Ok(())
+    }
+
+    /// Writes the files into `folder`, and creates it if necessary. Never overwrites a file.
+    pub fn write(&self, folder: &Path) -> io::Result<()> {
+        for (name, text) in &self.files {
+            let path = folder.join(name);
+            fs::create_dir_all(path.parent().unwrap_or(folder))?;
+            io::Write::write_all(&mut fs::File::create_new(path)?, text.as_bytes())?;
+        }
+        Ok(())
+    }
+}
+
+fn without_anchors(text: &str) -> String {
+    let is_anchor = |line: &str| line.contains("ANCHOR:") || line.contains("ANCHOR_END:");
+    let lines = text.lines().filter(|line| !is_anchor(line));
+    lines.flat_map(|line| [line, "\n"]).collect()
+}
