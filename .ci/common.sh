@@ -1,11 +1,15 @@
 # shellcheck shell=bash
-# Functions for .ci/run and its lanes. Use it with `source`.
+# Functions for .ci/run and its lanes. Use it with `source`, in the repository's root.
+
+source tools/skip.sh
 
 # The start of the whole run, in seconds since 1970.
 export CI_START=${CI_START:-$(date +%s)}
 
 # shellcheck disable=SC2034 # The scripts that source this file use it.
 products=(raft-kernel raft-node raft-kv raft-kv-server raft-kv-store raft-kv-gossip)
+# shellcheck disable=SC2034
+cross_targets=(x86_64-pc-windows-msvc aarch64-apple-darwin)
 
 minutes() { printf '%d:%02d' $(($1 / 60)) $(($1 % 60)); }
 
@@ -31,20 +35,51 @@ is_selected() {
     return 1
 }
 
-# Installs Debian packages if it can. Otherwise, the steps that need them say so.
-install_packages() {
-    [ "$(id -u)" = 0 ] && command -v apt-get >/dev/null || return 0
-    { apt-get -q update &&
-        DEBIAN_FRONTEND=noninteractive apt-get -qy install --no-install-recommends "$@"; } || true
+# Whether this run checks everything, and not a sample.
+is_exhaustive() { [ "${CI_ALL:-}" = 1 ]; }
+
+# Prints the paths that differ from those of a commit, including uncommitted and new files.
+changed_paths() {
+    git -c core.quotePath=false diff --name-only --no-renames "$1" --
+    git -c core.quotePath=false ls-files --others --exclude-standard
 }
 
-# Enables the tests that run the previous release and this one in the same cluster.
-export_previous_release() {
+# has_changed PATHS...: whether the last commits touched one of these files or folders.
+has_changed() {
+    ! git diff --quiet "$CI_BASE" -- "$@" || [ -n "$(git ls-files --others --exclude-standard -- "$@")" ]
+}
+
+# sample COUNT WORDS...: prints COUNT of the words. Which ones depends only on CI_SEED.
+sample() {
+    local word
+    for word in "${@:2}"; do
+        echo "$(git hash-object --stdin <<<"$CI_SEED $word") $word"
+    done | sort | sed -n "1,$1s/^[^ ]* //p"
+}
+
+# Installs the Debian packages that are missing, and fails if apt does. Without root or apt, it does
+# nothing, and the steps that need the packages call `skip_check`.
+install_packages() {
+    [ "$(id -u)" = 0 ] && command -v apt-get >/dev/null || return 0
+    local package missing=()
+    for package in "$@"; do
+        [ "$(dpkg-query --show --showformat '${db:Status-Status}' "$package" 2>/dev/null)" = installed ] ||
+            missing+=("$package")
+    done
+    [ ${#missing[@]} != 0 ] || return 0
+    apt-get -q update && DEBIAN_FRONTEND=noninteractive apt-get -qy -o DPkg::Lock::Timeout=300 \
+        install --no-install-recommends "${missing[@]}"
+}
+
+# export_release VARIABLE previous|oldest: enables the tests that run that release and this one in
+# the same cluster.
+export_release() {
+    local program
     if [ "$(git rev-parse --is-shallow-repository)" = false ]; then
-        PREVIOUS_RELEASE=$(.ci/previous-release)
-        export PREVIOUS_RELEASE
+        program=$(.ci/previous-release "$2")
+        export "$1=$program"
     else
-        echo "skipped: the previous release, because the git history is missing"
+        skip_check "the $2 release" "the git history is missing"
     fi
 }
 
@@ -55,29 +90,32 @@ export_recent_etcd() {
     [ -z "$etcd" ] || export RECENT_ETCD=$etcd
 }
 
-# The process id of the command in the background, until its result is known.
-background_pid=
+# The process ids of the commands in the background, until their results are known.
+background_pids=
 
-# start_background LOG COMMAND...: runs the command at the lowest priority.
+# start_background COMMAND...: runs a command or a function until it ends, or until this script does.
 start_background() {
-    background_log=$1
     # With job control, the command gets its own process group, so that all of it can be stopped.
     set -m
-    nice -n 19 "${@:2}" >"$background_log" 2>&1 </dev/null &
-    background_pid=$!
+    "$@" </dev/null &
+    background_pids+=" $!"
     set +m
-    trap '[ -z "$background_pid" ] || kill -- "-$background_pid" 2>/dev/null || true' EXIT
+    trap stop_background EXIT
 }
 
-is_background_running() { kill -0 "$background_pid" 2>/dev/null; }
+stop_background() {
+    local pid
+    for pid in $background_pids; do
+        kill -- "-$pid" 2>/dev/null || true
+    done
+}
 
-# Waits for the command in the background, prints its output, and fails if it failed.
+# Waits for the commands in the background, and fails if one of them failed.
 finish_background() {
-    [ -n "$background_pid" ] || return 0
-    step "the checks in the background"
-    local result=0
-    wait "$background_pid" || result=$?
-    background_pid=
-    cat "$background_log"
+    local pid result=0
+    for pid in $background_pids; do
+        wait "$pid" || result=$?
+    done
+    background_pids=
     return $result
 }
