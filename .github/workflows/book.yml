@@ -1,8 +1,10 @@
-# Publishes the book to GitHub Pages, with the engine's documentation under /api.
+# Publishes the book to GitHub Pages, with the engine's documentation under /api, once CI has passed.
 name: Book
 
 on:
-  push:
+  workflow_run:
+    workflows: [CI]
+    types: [completed]
     branches: [main]
   workflow_dispatch:
 
@@ -18,6 +20,10 @@ concurrency:
 
 jobs:
   publish:
+    # A pull request from a fork can also come from a branch named main. It must not be published.
+    if: >-
+      github.event_name == 'workflow_dispatch' ||
+      (github.event.workflow_run.conclusion == 'success' && github.event.workflow_run.event != 'pull_request')
     runs-on: ubuntu-latest
     timeout-minutes: 60
     environment:
@@ -25,16 +31,17 @@ jobs:
       url: ${{ steps.deployment.outputs.page_url }}
     steps:
       - uses: actions/checkout@v7
+        with:
+          # The commit that CI has checked, even if main has moved on.
+          ref: ${{ github.event.workflow_run.head_sha || github.sha }}
       - run: |
           rustup update stable && rustup default stable
           rustup target add wasm32-unknown-unknown
       - id: pages
         uses: actions/configure-pages@v6
       # `cargo book build` copies the results into the book.
-      # If a lab's engine fails to build, its page has no playground. The book is still published.
       - name: Compile the labs' changed engines for the playground
         run: cargo lab module
-        continue-on-error: true
       - name: Build the book for the address that it will have
         run: cargo book build
         env:

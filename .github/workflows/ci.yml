@@ -1,72 +1,129 @@
 # The checks that must pass on main. They live in .ci/run, so that anyone can run them locally.
+# A pull request runs the lanes that it affects, a push runs all lanes on samples, and the nightly
+# run checks everything.
 name: CI
 
 on:
   push:
     branches: [main]
   pull_request:
+  schedule:
+    - cron: "17 2 * * *"
+  workflow_dispatch:
 
 permissions:
   contents: read
 
+# A new commit in a pull request cancels the run for the previous one.
+concurrency:
+  group: ci-${{ github.event.pull_request.number || github.run_id }}
+  cancel-in-progress: true
+
 env:
   CARGO_TERM_COLOR: always
+  # The options of .ci/run.
+  OPTIONS: >-
+    ${{ github.event_name == 'pull_request' && format('--since {0}', github.event.pull_request.base.sha)
+    || github.event_name != 'push' && '--all' || '' }}
+
+defaults:
+  run:
+    shell: bash
 
 jobs:
-  lanes:
-    name: .ci/run ${{ matrix.lane }}
-    strategy:
-      fail-fast: false
-      matrix:
-        lane: [lint, labs, test, kv, deploy, teaching, book]
+  plan:
     runs-on: ubuntu-latest
-    timeout-minutes: 60
+    timeout-minutes: 5
+    outputs:
+      lanes: ${{ steps.list.outputs.lanes }}
     steps:
       - uses: actions/checkout@v7
         with:
-          # The upgrade test builds the previous release from the Git history.
           fetch-depth: 0
-      - run: rustup update stable && rustup default stable
+      - id: list
+        run: |
+          read -ra options <<<"$OPTIONS"
+          lanes=$(bash .ci/run --list "${options[@]}" | jq -Rnc '[inputs]')
+          echo "lanes=$lanes" >>"$GITHUB_OUTPUT"
+
+  lanes:
+    name: .ci/run ${{ matrix.lane }}
+    needs: plan
+    if: needs.plan.outputs.lanes != '[]'
+    strategy:
+      fail-fast: false
+      matrix:
+        lane: ${{ fromJSON(needs.plan.outputs.lanes) }}
+    runs-on: ubuntu-latest
+    # As root on Debian, .ci/run installs its own tools. The privileges allow namespaces, cgroups and
+    # mounts: for the rehearsal, network partitions, power failures and small disks. The host's /dev
+    # has the loop devices that are created while the tests run.
+    container:
+      image: rust:1-bookworm
+      options: --privileged --init --sysctl net.ipv6.conf.all.disable_ipv6=0
+      volumes: ["/dev:/dev"]
+    timeout-minutes: 90
+    steps:
+      - uses: actions/checkout@v7
+        with:
+          # The previous release and the last commits come from the Git history.
+          fetch-depth: 0
+      # The checkout belongs to the runner's user, and not to root.
+      - run: git config --system --add safe.directory "$GITHUB_WORKSPACE"
       - uses: Swatinem/rust-cache@v2
         with:
           key: ${{ matrix.lane }}
           workspaces: |
-            . -> ${{ contains(fromJSON('["lint", "labs"]'), matrix.lane) && 'target/background' || 'target' }}
+            . -> ${{ contains(fromJSON('["lint", "interface", "labs", "cross"]'), matrix.lane) && 'target/background' || 'target' }}
             raft-kv/clients/rust -> target
       # This comes second so that it is saved first, before rust-cache cleans the target directory.
       - uses: actions/cache@v5
-        if: matrix.lane == 'kv'
+        if: matrix.lane == 'test' || matrix.lane == 'kv'
         with:
           path: target/releases
-          key: previous-release-${{ runner.os }}-${{ hashFiles('.ci/previous-release') }}
-      # .ci/run installs packages only if it runs as root.
-      - name: Install etcd and its clients
-        if: matrix.lane != 'labs' && matrix.lane != 'teaching'
-        run: |
-          sudo apt-get -q update
-          sudo apt-get -qy install --no-install-recommends etcd-server etcd-client \
-            protobuf-compiler libprotobuf-dev
-          sudo systemctl stop etcd
-      # .ci/recent-etcd downloads only from Debian's mirrors, and this is Ubuntu.
-      - name: Download a recent etcd
-        if: matrix.lane == 'kv' || matrix.lane == 'deploy'
+          key: releases-bookworm-${{ hashFiles('.ci/previous-release') }}
+      - name: Fetch the test scripts of etcd-io/raft
+        if: matrix.lane == 'test'
         env:
-          GH_TOKEN: ${{ github.token }}
+          COMMIT: cdfbeed3149e6dd1c7881853d8ed5993ffcd6be2
         run: |
-          mkdir "$RUNNER_TEMP/etcd"
-          gh release download v3.5.30 --repo etcd-io/etcd --pattern '*-linux-amd64.tar.gz' --output - |
-            tar -xz --strip-components 1 -C "$RUNNER_TEMP/etcd"
-          echo "RECENT_ETCD=$RUNNER_TEMP/etcd/etcd" >>"$GITHUB_ENV"
+          git init --quiet "$RUNNER_TEMP/etcd-raft"
+          cd "$RUNNER_TEMP/etcd-raft"
+          git fetch --quiet --depth 1 https://github.com/etcd-io/raft "$COMMIT"
+          git checkout --quiet FETCH_HEAD
+          echo "ETCD_RAFT_DIR=$PWD" >>"$GITHUB_ENV"
+      - uses: actions/setup-node@v6
+        if: matrix.lane == 'lint' || matrix.lane == 'book'
+        with:
+          node-version: 22
       # .ci/kubernetes installs Kubernetes with it.
       - uses: mamba-org/setup-micromamba@v2
         if: matrix.lane == 'deploy'
         with:
           init-shell: none
-      - run: bash .ci/run ${{ matrix.lane }}
+      - name: Run the lane
+        env:
+          LANE: ${{ matrix.lane }}
+        run: |
+          read -ra options <<<"$OPTIONS"
+          bash .ci/run "${options[@]}" "$LANE"
+
+  container:
+    name: Dockerfile and Compose file
+    needs: plan
+    if: contains(fromJSON(needs.plan.outputs.lanes), 'deploy')
+    runs-on: ubuntu-latest
+    timeout-minutes: 45
+    steps:
+      - uses: actions/checkout@v7
+      - run: sudo apt-get -q update && sudo apt-get -qy install --no-install-recommends etcd-client
+      - run: .ci/container
 
   readers:
     # Readers use all three operating systems. The lane `test` covers Linux.
     name: cargo test (${{ matrix.os }})
+    needs: plan
+    if: contains(fromJSON(needs.plan.outputs.lanes), 'test')
     strategy:
       fail-fast: false
       matrix:
@@ -80,8 +137,11 @@ jobs:
       - run: cargo test --locked
 
   oldest:
-    # The minimum supported Rust version, as stated in Cargo.toml and the README.
+    # The minimum supported Rust version, as stated in Cargo.toml and the README. This also shows
+    # that `cargo test` passes without root and without the other tools.
     name: rust-version
+    needs: plan
+    if: contains(fromJSON(needs.plan.outputs.lanes), 'test')
     runs-on: ubuntu-latest
     timeout-minutes: 45
     steps:
