@@ -29,7 +29,8 @@ Examples:
   cargo book                     read the book, and see it change while you write
   cargo book serve --port 4000   serve it on a port of your choice
   cargo book check               what continuous integration runs
-  cargo book update              update the program output shown in the pages";
+  cargo book update              update the program output shown in the pages
+  cargo book follow --page 05-   type and run chapter 05 as a reader would";
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
@@ -62,6 +63,40 @@ pub(crate) enum Command {
     /// Lines with `[..]` and elisions `[...]` stay where they still match. Review the diff before
     /// you commit it.
     Update(RunOptions),
+
+    /// Plays the reader: builds the reader's crates from the rendered pages, and runs every step
+    ///
+    /// Works in a scratch copy of the repository, and carries out each block whose caption says
+    /// what to do. Commands run in bash, and must print what the page shows. At the end of a
+    /// chapter, the crate must equal the chapter's folder `small`. Exits with 1 if there are
+    /// problems. Does not work on Windows.
+    Follow(FollowOptions),
+
+    /// Becomes the shell of one of the terminals of `follow`
+    #[cfg(unix)]
+    #[command(hide = true)]
+    Shell { startup_file: PathBuf },
+}
+
+#[derive(Debug, Clone, Args)]
+#[cfg_attr(not(unix), allow(dead_code))]
+pub(crate) struct FollowOptions {
+    /// Follow only pages whose file name contains this text, such as `05-` (can be repeated). Each
+    /// chapter then begins with what `cargo start` gives [default: chapters 01 to 16]
+    #[arg(long = "page", value_name = "TEXT")]
+    pub(crate) pages: Vec<String>,
+
+    /// Write the real output into the pages. `[..]` and `[...]` stay where they still match
+    #[arg(long)]
+    pub(crate) update: bool,
+
+    /// Copy the reader's crates to this new folder at the end, also after a failure
+    #[arg(long, value_name = "DIR")]
+    pub(crate) keep: Option<PathBuf>,
+
+    /// How long to wait for each command's output, not counting its compilation
+    #[arg(long, value_name = "SECONDS", default_value_t = 60)]
+    pub(crate) time_limit: u32,
 }
 
 #[derive(Debug, Default, Clone, Args)]

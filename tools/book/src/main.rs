@@ -1,17 +1,22 @@
 //! `cargo book`: builds, serves and checks the book.
 //!
 //! mdBook renders the pages. This tool makes sure that they are correct: every Rust listing comes
-//! from a file that the workspace compiles, every output was printed by the program, and every link
-//! within the book works.
+//! from a file that the workspace compiles or is typed in by `cargo book follow`, every output was
+//! printed by the program, and every link within the book works.
 
 mod check;
 mod cli;
 mod finding;
+#[cfg(unix)]
+mod follow;
 mod output;
 mod page;
 mod playground;
 mod preprocess;
 mod publish;
+// Only `follow` reads the notation back.
+#[cfg_attr(not(unix), allow(dead_code))]
+mod reader;
 mod serve;
 mod site;
 mod summary;
@@ -31,6 +36,8 @@ use workspace::Workspace;
 fn main() -> ExitCode {
     // If the arguments are invalid, the program exits here with code 2.
     match run(Cli::parse()) {
+        #[cfg(unix)]
+        _ if follow::was_interrupted() => ExitCode::from(130),
         Ok(true) => ExitCode::SUCCESS,
         Ok(false) => ExitCode::FAILURE,
         Err(error) => {
@@ -44,6 +51,10 @@ fn main() -> ExitCode {
 fn run(cli: Cli) -> Result<bool> {
     let given = cli.root.clone();
     let command = cli.into_command();
+    #[cfg(unix)]
+    if let Command::Shell { startup_file } = &command {
+        return Ok(follow::become_shell(startup_file)?);
+    }
     let root = workspace::find_root(given.as_deref())?;
     let workspace = Rc::new(Workspace::load(&root)?);
     match command {
@@ -57,6 +68,12 @@ fn run(cli: Cli) -> Result<bool> {
             output::stop_on_interrupt().context("cannot handle Ctrl-C")?;
             output::update(&workspace, &options)
         }
+        #[cfg(unix)]
+        Command::Follow(options) => follow::run(&workspace, &options),
+        #[cfg(unix)]
+        Command::Shell { .. } => unreachable!("it needs no workspace, and was handled above"),
+        #[cfg(not(unix))]
+        Command::Follow(_) => anyhow::bail!("`cargo book follow` needs Linux, macOS or WSL"),
     }
 }
 

@@ -34,6 +34,20 @@ impl Fence {
         self.words().skip(1)
     }
 
+    /// Whether the reader types this block into a terminal. `cargo book follow` runs such blocks.
+    pub(crate) fn is_terminal(&self) -> bool {
+        self.attributes().any(|it| it.starts_with("terminal="))
+    }
+
+    /// Returns the range of the text between the opening and the closing fence in `page`.
+    pub(crate) fn body_range(&self, page: &str) -> Range<usize> {
+        let block = &page[self.range.clone()];
+        let first = block.find('\n').map_or(block.len(), |newline| newline + 1);
+        let last = block.trim_end().rfind('\n').unwrap_or(block.len());
+        let from = self.range.start + first;
+        from..(self.range.start + last).max(from)
+    }
+
     fn words(&self) -> impl Iterator<Item = &str> {
         self.info
             .split([',', ' ', '\t'])

@@ -107,7 +107,8 @@ pub(crate) fn build(workspace: &Rc<Workspace>, audience: Audience) -> Result<Sit
     let seen = Rc::new(RefCell::new(Seen::default()));
     let to_finish = config.clone();
     let playground = Rc::new(Files::prepare(workspace)?);
-    let (pages, messages) = warnings::collect(|| run_mdbook(workspace, config, &playground, &seen));
+    let (pages, messages) =
+        warnings::collect(|| run_mdbook(workspace, config, &playground, &seen, &|_| true));
     match pages {
         Ok(pages) => {
             if let Some(files) = playground.as_ref() {
@@ -141,13 +142,43 @@ pub(crate) fn build(workspace: &Rc<Workspace>, audience: Audience) -> Result<Sit
     Ok(site)
 }
 
+/// Renders only some pages into `folder`, and leaves out what takes time but is not their text: the
+/// playground, the search index and the EPUB. `wanted` gets a page's path in the source folder.
+#[cfg(unix)]
+pub(crate) fn render_only(
+    workspace: &Rc<Workspace>,
+    folder: &Path,
+    wanted: &dyn Fn(&Path) -> bool,
+) -> Result<(Vec<RenderedPage>, Vec<Finding>)> {
+    let mut config = load_config(&workspace.root, Audience::Local)?;
+    folder.clone_into(&mut config.build.build_dir);
+    config.set("output.html.search.enable", false)?;
+    config.set("output.html.print.enable", false)?;
+    let seen = Rc::new(RefCell::new(Seen::default()));
+    let pages = run_mdbook(workspace, config, &Rc::new(None), &seen, wanted);
+    Ok((
+        pages.context("mdBook cannot build the book")?,
+        seen.take().findings,
+    ))
+}
+
 fn run_mdbook(
     workspace: &Rc<Workspace>,
     config: Config,
     playground: &Rc<Option<Files>>,
     seen: &Rc<RefCell<Seen>>,
+    wanted: &dyn Fn(&Path) -> bool,
 ) -> Result<Vec<RenderedPage>> {
     let mut book = MDBook::load_with_config(&workspace.root, config)?;
+    book.book.for_each_mut(|item| {
+        if let BookItem::Chapter(chapter) = item
+            && chapter.source_path.as_deref().is_some_and(|it| !wanted(it))
+        {
+            chapter.path = None;
+            chapter.source_path = None;
+            chapter.content.clear();
+        }
+    });
     // Preprocessors run in this order. Ours must be first: it derives captions from the include
     // directives, and mdBook's `links` preprocessor replaces those directives.
     let directives = Directives::new(Rc::clone(workspace), Rc::clone(playground), Rc::clone(seen));

@@ -51,6 +51,9 @@ pub(crate) fn cargo() -> Command {
 #[derive(Debug)]
 pub(crate) struct Workspace {
     pub(crate) root: PathBuf,
+    /// The folder that cargo builds in.
+    #[cfg_attr(not(unix), allow(dead_code))]
+    pub(crate) target: PathBuf,
     members: Vec<Member>,
 }
 
@@ -64,6 +67,7 @@ struct Member {
 #[derive(Deserialize)]
 struct Metadata {
     packages: Vec<Package>,
+    target_directory: PathBuf,
 }
 
 #[derive(Deserialize)]
@@ -97,6 +101,7 @@ impl Workspace {
         let members = metadata.packages.into_iter().map(Member::from).collect();
         Ok(Self {
             root: root.to_path_buf(),
+            target: metadata.target_directory,
             members,
         })
     }

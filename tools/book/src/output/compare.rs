@@ -7,7 +7,7 @@
 
 use std::fmt::Write;
 
-const ANY_LINES: &str = "[...]";
+pub(crate) const ANY_LINES: &str = "[...]";
 const ANY_TEXT: &str = "[..]";
 
 /// Changing a line must cost less than deleting it. Suppose that a line next to an elision is out

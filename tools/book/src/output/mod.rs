@@ -7,7 +7,7 @@
 
 mod block;
 mod command;
-mod compare;
+pub(crate) mod compare;
 mod run;
 mod session;
 mod trace;
@@ -30,10 +30,14 @@ use command::CargoCommand;
 use run::{Ending, Printed, Runner};
 use session::Sessions;
 
+#[cfg(unix)]
+pub(crate) use run::clean;
 pub(crate) use run::stop_on_interrupt;
 pub(crate) use update::update;
 
-const LANGUAGE: &str = "console";
+fn is_output_block(fence: &page::Fence) -> bool {
+    fence.language() == "console" && !fence.is_terminal()
+}
 
 #[derive(Debug, Default)]
 pub(crate) struct OutputCheck {
@@ -50,7 +54,7 @@ pub(crate) fn check(workspace: &Workspace, options: &RunOptions) -> Result<Outpu
     for page in &pages {
         let sessions = Sessions::of(&page.text);
         for fence in page::fences(&page.text) {
-            if fence.language() != LANGUAGE {
+            if !is_output_block(&fence) {
                 continue;
             }
             check.blocks += 1;

@@ -280,7 +280,8 @@ fn describes_this_tool(name: &str) -> bool {
     .any(|prefix| name.starts_with(prefix))
 }
 
-fn clean(output: &str) -> Vec<String> {
+/// Splits output into lines, without colours and trailing white space.
+pub(crate) fn clean(output: &str) -> Vec<String> {
     static COLOUR: LazyLock<Regex> =
         LazyLock::new(|| Regex::new(r"\x1b\[[0-9;?]*[A-Za-z]").expect("a constant pattern"));
     let plain = COLOUR.replace_all(output, "");

@@ -32,7 +32,7 @@ impl Sessions {
     pub(super) fn of(page: &str) -> Self {
         let mut commands = Vec::new();
         for fence in page::fences(page) {
-            if fence.language() != super::LANGUAGE {
+            if !super::is_output_block(&fence) {
                 continue;
             }
             // Skip an invalid block: its error is reported when the block itself is checked.

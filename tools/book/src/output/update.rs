@@ -8,7 +8,7 @@ use anyhow::{Context, Result};
 use super::block::{Fault, OutputBlock};
 use super::run::Runner;
 use super::session::Sessions;
-use super::{LANGUAGE, SourcePage, compare, print, read_pages, trace};
+use super::{compare, is_output_block, print, read_pages, trace};
 use crate::cli::RunOptions;
 use crate::finding::{self, Finding, Problem, counted};
 use crate::page::{self, Fence};
@@ -25,14 +25,14 @@ pub(crate) fn update(workspace: &Workspace, options: &RunOptions) -> Result<bool
         let sessions = Sessions::of(&text);
         // Iterate backwards, because a replacement shifts the text after it.
         for fence in page::fences(&page.text).iter().rev() {
-            if fence.language() != LANGUAGE {
+            if !is_output_block(fence) {
                 continue;
             }
             blocks += 1;
             match new_body(workspace, &mut runner, &sessions, fence) {
                 Ok(body) if body == trimmed(&fence.body) => {}
                 Ok(body) => {
-                    let place = body_range(page, fence);
+                    let place = fence.body_range(&page.text);
                     text.replace_range(place, &page::indent_lines(&body, &fence.indent));
                     rewritten += 1;
                 }
@@ -101,13 +101,4 @@ fn new_body(
 fn trimmed(body: &str) -> String {
     let lines: Vec<&str> = body.trim_end().lines().map(str::trim_end).collect();
     lines.join("\n")
-}
-
-/// Returns the range of the text between the opening and the closing fence.
-fn body_range(page: &SourcePage, fence: &Fence) -> std::ops::Range<usize> {
-    let block = &page.text[fence.range.clone()];
-    let first = block.find('\n').map_or(block.len(), |newline| newline + 1);
-    let last = block.trim_end().rfind('\n').unwrap_or(block.len());
-    let from = fence.range.start + first;
-    from..(fence.range.start + last).max(from)
 }

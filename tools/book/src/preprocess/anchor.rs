@@ -14,8 +14,7 @@ static START: LazyLock<Regex> =
 static END: LazyLock<Regex> =
     LazyLock::new(|| Regex::new(r"ANCHOR_END:\s*([\w-]+)").expect("a constant pattern"));
 
-/// Returns the lines of an anchor, without their common indentation and without the markers of
-/// nested anchors.
+/// Returns the lines of an anchor, without the markers of nested anchors.
 pub(crate) fn cut(source: &str, anchor: &str, file: &str) -> Result<Vec<String>, Problem> {
     let marks =
         |line: &str, mark: &Regex| mark.captures(line).is_some_and(|found| &found[1] == anchor);
@@ -47,12 +46,7 @@ pub(crate) fn cut(source: &str, anchor: &str, file: &str) -> Result<Vec<String>,
             format!("put `// ANCHOR_END: {anchor}` after the last line to show"),
         ));
     };
-    let kept: Vec<&str> = lines[start + 1..start + length]
-        .iter()
-        .filter(|line| !is_mark(line))
-        .copied()
-        .collect();
-    Ok(dedent(&kept))
+    Ok(whole(&lines[start + 1..start + length].join("\n")))
 }
 
 /// Returns all lines of a file except anchor markers.
@@ -68,8 +62,9 @@ fn is_mark(line: &str) -> bool {
     START.is_match(line) || END.is_match(line)
 }
 
-fn dedent(lines: &[&str]) -> Vec<String> {
-    let indent_of = |line: &&str| line.len() - line.trim_start().len();
+/// Removes the indentation that all lines share.
+pub(crate) fn dedent(lines: &[String]) -> Vec<String> {
+    let indent_of = |line: &String| line.len() - line.trim_start().len();
     let shared = lines
         .iter()
         .filter(|line| !line.trim().is_empty())
@@ -103,13 +98,13 @@ impl Node {
 
     #[test]
     fn an_anchor_is_cut_out_without_marks_and_shifted_left() {
-        let lines = cut(SOURCE, "tick", "lib.rs").unwrap();
+        let lines = dedent(&cut(SOURCE, "tick", "lib.rs").unwrap());
         assert_eq!(
             lines,
             ["fn tick(&mut self) {", "    self.elapsed += 1;", "", "}"]
         );
         assert_eq!(
-            cut(SOURCE, "inner", "lib.rs").unwrap(),
+            dedent(&cut(SOURCE, "inner", "lib.rs").unwrap()),
             ["self.elapsed += 1;"]
         );
     }

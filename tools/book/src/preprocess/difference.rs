@@ -3,13 +3,16 @@
 //!
 //! Chapters often contain a changed version of code from an earlier chapter. The changes are
 //! easiest to read as a diff, which is generated from the two files whenever the book is built.
+//! If both files belong to the reader's crate, the caption tells the reader to make the change.
 
 use std::path::Path;
 
 use similar::{ChangeTag, TextDiff};
 
-use super::listing::{self, Listing};
+use super::listing;
 use crate::finding::Problem;
+use crate::reader::instruction::{Action, Instruction};
+use crate::reader::patch::GAP;
 use crate::workspace::Workspace;
 
 /// Code of up to this many lines is shown in full.
@@ -19,10 +22,7 @@ const SHORT: usize = 40;
 const CONTEXT: usize = 3;
 
 /// The maximum length of a diff. A longer one is hard to read.
-const MAX_LINES: usize = 60;
-
-/// The marker that stands in for unchanged lines that are not shown.
-const GAP: &str = " […]";
+pub(super) const MAX_LINES: usize = 60;
 
 const HOW_TO_COMPARE: &str = "write {{#difference OLD:ANCHOR NEW:ANCHOR}} on a line of its own, \
      with the paths of two .rs files of workspace members, relative to the page";
@@ -39,11 +39,27 @@ pub(crate) fn expand(
             HOW_TO_COMPARE,
         ));
     };
-    let old = listing::read_rust(old, page_folder, workspace)?;
-    let new = listing::read_rust(new, page_folder, workspace)?;
-    let mut lines = compare(old.lines(), new.lines(), MAX_LINES);
+    let old = listing::read(old, page_folder, workspace)?;
+    let new = listing::read(new, page_folder, workspace)?;
+    let (caption, before, after) = match old.readers_name().and(new.readers_name()) {
+        Some(file) => {
+            let edit = Instruction::File(file.to_owned(), Action::Edit);
+            (edit.to_string(), old.verbatim(), new.verbatim())
+        }
+        None => {
+            listing::check_rust(&old, workspace)?;
+            listing::check_rust(&new, workspace)?;
+            let caption = format!(
+                "What changed from {} (−) to {} (+)",
+                old.shown(),
+                new.shown()
+            );
+            (caption, old.lines(), new.lines())
+        }
+    };
+    let mut lines = compare(before, after, MAX_LINES);
     if lines.len() > SHORT {
-        lines = compare(old.lines(), new.lines(), CONTEXT);
+        lines = compare(before, after, CONTEXT);
     }
     if lines.is_empty() {
         return Err(Problem::new(
@@ -57,7 +73,7 @@ pub(crate) fn expand(
             "compare smaller pieces, each with its own anchor and its own explanation",
         ));
     }
-    Ok(figure(&old, &new, &lines))
+    Ok(listing::figure(&caption, "diff", &lines))
 }
 
 /// Returns the lines with `+`, `-` or a space in front. Unchanged lines that are more than
@@ -87,17 +103,6 @@ fn compare(old: &[String], new: &[String], context: usize) -> Vec<String> {
         lines.push(GAP.to_owned());
     }
     lines
-}
-
-fn figure(old: &Listing, new: &Listing, lines: &[String]) -> String {
-    let (old, new) = (listing::escape(old.shown()), listing::escape(new.shown()));
-    let fence = listing::fence_longer_than_any_in(lines);
-    let code = lines.join("\n");
-    // After a blank line, the content of an HTML block is Markdown again.
-    format!(
-        "<figure class=\"listing\">\n<figcaption>What changed from {old} (−) to {new} (+)\
-         </figcaption>\n\n{fence}diff\n{code}\n{fence}\n\n</figure>\n"
-    )
 }
 
 #[cfg(test)]

@@ -10,11 +10,12 @@ use std::path::{Path, PathBuf};
 use super::anchor;
 use crate::finding::Problem;
 use crate::page::{self, Fence};
+use crate::reader::instruction;
 use crate::workspace::Workspace;
 
 /// The maximum number of lines. A longer listing does not fit on a screen together with its
 /// explanation.
-const MAX_LINES: usize = 40;
+pub(super) const MAX_LINES: usize = 40;
 
 const HOW_TO_LIST: &str = "write only {{#include PATH:ANCHOR}} in the block, where PATH is a .rs \
      file of a workspace member, relative to the page";
@@ -34,15 +35,15 @@ pub(crate) fn expand(
     let Some(argument) = included(fence) else {
         return Err(Problem::new("listing is not part of a crate", HOW_TO_LIST));
     };
-    let mut listing = read(&argument, page_folder, workspace)?;
+    let listing = read(&argument, page_folder, workspace)?;
     if is_rust(fence) {
         check_rust(&listing, workspace)?;
         check_length(&listing)?;
-        for line in &mut listing.lines {
-            protect_from_hiding(line);
-        }
     }
-    Ok(figure(&listing, &fence.info))
+    let caption = listing
+        .readers_name()
+        .map_or_else(|| listing.shown.clone(), instruction::only_to_read);
+    Ok(figure(&caption, &fence.info, &listing.lines))
 }
 
 /// Lines of a file, with the file's path.
@@ -53,28 +54,30 @@ pub(crate) struct Listing {
     shown: String,
     anchor: Option<String>,
     lines: Vec<String>,
+    verbatim: Vec<String>,
 }
 
 impl Listing {
+    /// The lines. Those of an anchor lose their common indentation.
     pub(crate) fn lines(&self) -> &[String] {
         &self.lines
+    }
+
+    /// The lines as they are indented in the file, which is how the reader must type them.
+    pub(crate) fn verbatim(&self) -> &[String] {
+        &self.verbatim
+    }
+
+    /// The file's path in the reader's crate, if it is under `chapters/*/small/`.
+    pub(crate) fn readers_name(&self) -> Option<&str> {
+        let (_, in_chapter) = self.shown.strip_prefix("chapters/")?.split_once('/')?;
+        in_chapter.strip_prefix("small/")
     }
 
     /// The file's path, relative to the root of the repository.
     pub(crate) fn shown(&self) -> &str {
         &self.shown
     }
-}
-
-/// Reads a listing from a file that the workspace compiles.
-pub(crate) fn read_rust(
-    argument: &str,
-    page_folder: &Path,
-    workspace: &Workspace,
-) -> Result<Listing, Problem> {
-    let listing = read(argument, page_folder, workspace)?;
-    check_rust(&listing, workspace)?;
-    Ok(listing)
 }
 
 /// Reads a listing. `argument` has the form `path` or `path:anchor`.
@@ -126,12 +129,16 @@ pub(crate) fn read(
     Ok(Listing {
         file,
         shown,
+        lines: match anchor {
+            Some(_) => anchor::dedent(&lines),
+            None => lines.clone(),
+        },
+        verbatim: lines,
         anchor,
-        lines,
     })
 }
 
-fn check_rust(listing: &Listing, workspace: &Workspace) -> Result<(), Problem> {
+pub(super) fn check_rust(listing: &Listing, workspace: &Workspace) -> Result<(), Problem> {
     let shown = &listing.shown;
     if listing.file.extension().is_none_or(|it| it != "rs") {
         return Err(Problem::new(
@@ -145,7 +152,7 @@ fn check_rust(listing: &Listing, workspace: &Workspace) -> Result<(), Problem> {
             HOW_TO_LIST,
         ));
     }
-    if listing.anchor.is_none() {
+    if listing.anchor.is_none() && listing.readers_name().is_none() {
         return Err(Problem::new(
             format!("listing of the whole file {shown}"),
             "name an anchor, as in PATH:ANCHOR, and show only the lines that matter",
@@ -171,7 +178,7 @@ fn is_rust(fence: &Fence) -> bool {
 }
 
 /// The argument of the include, if the block contains nothing else.
-fn included(fence: &Fence) -> Option<String> {
+pub(super) fn included(fence: &Fence) -> Option<String> {
     let body = fence.body.trim();
     match page::directives(body).as_slice() {
         [only] if only.name == "include" && only.range == (0..body.len()) => {
@@ -197,15 +204,22 @@ fn protect_from_hiding(line: &mut String) {
     }
 }
 
-fn figure(listing: &Listing, info: &str) -> String {
-    let fence = fence_longer_than_any_in(&listing.lines);
-    let caption = escape(&listing.shown);
-    let code = listing.lines.join("\n");
+/// Returns a code block with a caption. `info` is the text after the opening fence.
+pub(super) fn figure(caption: &str, info: &str, lines: &[String]) -> String {
+    let (caption, code) = (escape(caption), code_block(info, lines));
     // The blank line after the caption ends the HTML block, so the fence is parsed as Markdown.
     format!(
-        "<figure class=\"listing\">\n<figcaption>{caption}</figcaption>\n\n\
-         {fence}{info}\n{code}\n{fence}\n\n</figure>\n"
+        "<figure class=\"listing\">\n<figcaption>{caption}</figcaption>\n\n{code}\n\n</figure>\n"
     )
+}
+
+pub(super) fn code_block(info: &str, lines: &[String]) -> String {
+    let mut lines = lines.to_vec();
+    if matches!(info.split([',', ' ']).next(), Some("rust" | "rs")) {
+        lines.iter_mut().for_each(protect_from_hiding);
+    }
+    let fence = fence_longer_than_any_in(&lines);
+    format!("{fence}{info}\n{}\n{fence}", lines.join("\n"))
 }
 
 pub(crate) fn fence_longer_than_any_in(lines: &[String]) -> String {

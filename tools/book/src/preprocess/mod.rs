@@ -4,7 +4,8 @@
 //! This module finds the directives. Each kind has its own module: [`listing`] for listings,
 //! [`difference`] for diffs, [`storage_case`] for the pictures of chapter 03, [`plot`] and
 //! [`table`] for measurements, [`sequence`] for traces, [`playground`] for live clusters, [`lab`]
-//! for labs, and [`teaching`] for the tables for teachers. To add a directive, add a module with a
+//! for labs, and [`teaching`] for the tables for teachers. [`step`] is for the blocks that the
+//! reader acts on, and [`program`] shows the reader's whole crate. To add a directive, add a module with a
 //! function that returns the replacement, and an arm in [`Page::expand_directive`].
 
 mod anchor;
@@ -14,12 +15,15 @@ mod lab;
 mod listing;
 mod playground;
 mod plot;
+mod program;
 mod sequence;
+mod step;
 mod storage_case;
 mod table;
 mod teaching;
 
 use std::cell::RefCell;
+use std::collections::BTreeSet;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
@@ -80,6 +84,7 @@ impl Preprocessor for Directives {
                     workspace: &self.workspace,
                     playground: self.playground.as_ref().as_ref(),
                     seen: &mut seen,
+                    terminals: BTreeSet::new(),
                 };
                 chapter.content = page.expand();
             }
@@ -100,6 +105,8 @@ struct Page<'a> {
     workspace: &'a Workspace,
     playground: Option<&'a Files>,
     seen: &'a mut Seen,
+    /// The terminals that the page has used so far.
+    terminals: BTreeSet<u8>,
 }
 
 impl Page<'_> {
@@ -121,11 +128,15 @@ impl Page<'_> {
 
     /// Expands a block if it is a listing.
     fn expand_fence(&mut self, fence: &Fence) -> Option<Edit> {
-        if !listing::is_listing(fence) {
+        let expanded = if step::is_step(fence) {
+            step::expand(fence, &self.path, self.workspace, &mut self.terminals)
+        } else if listing::is_listing(fence) {
+            listing::expand(fence, self.folder(), self.workspace)
+        } else {
             return None;
-        }
+        };
         self.seen.listings += 1;
-        let block = match listing::expand(fence, self.folder(), self.workspace) {
+        let block = match expanded {
             Ok(figure) => figure,
             Err(problem) => {
                 let shown = format!("```text\nThis listing is broken: {}\n```", problem.what);
@@ -151,6 +162,7 @@ impl Page<'_> {
             "include" => listing::read(argument, self.folder(), self.workspace).map(|_| None),
             "difference" => difference::expand(argument, self.folder(), self.workspace).map(Some),
             "figure" => figure::expand(argument, self.workspace).map(Some),
+            "program" => program::expand(argument, self.folder()).map(Some),
             "storage-case" => storage_case::expand(argument).map(Some),
             "lab" => lab::expand(argument, self.folder(), self.workspace).map(Some),
             "plot" => plot::expand(argument, self.folder(), self.workspace).map(Some),

@@ -208,9 +208,9 @@ fn an_include_in_another_block_must_exist_too() {
 
 #[test]
 fn an_unknown_directive_fails_the_check() {
-    let book = Book::with_page("# Page\n\n{{#figure ring}}\n");
+    let book = Book::with_page("# Page\n\n{{#picture ring}}\n");
     book.check()
-        .finds("book/src/page.md:3", "unknown directive {{#figure …}}\n");
+        .finds("book/src/page.md:3", "unknown directive {{#picture …}}\n");
 }
 
 #[test]

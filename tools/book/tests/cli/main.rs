@@ -5,6 +5,8 @@ mod command_line;
 mod comparison;
 mod diagrams;
 mod fixture;
+#[cfg(unix)]
+mod follow;
 mod labs;
 mod links;
 mod listings;
@@ -14,5 +16,6 @@ mod playground;
 mod plots;
 mod publish;
 mod server;
+mod steps;
 mod teaching;
 mod updates;

@@ -1,0 +1,66 @@
+// Highlights a diff in the language of its file, and makes the copy button copy only what the
+// reader types.
+(() => {
+    "use strict";
+
+    const KINDS = { "+": "added", "-": "deleted" };
+    const GAP = "[…]";
+
+    const span = (className, ...content) => {
+        const element = document.createElement("span");
+        element.className = className;
+        element.append(...content);
+        return element;
+    };
+
+    const markLine = (line, language) => {
+        if (line.trim() === GAP) {
+            return span("gap", `${line}\n`);
+        }
+        const code = span("");
+        code.innerHTML = `${window.hljs.highlight(language, line.slice(1), true).value}\n`;
+        return span(KINDS[line[0]] ?? "", span("sign", `${line[0] ?? " "} `), code);
+    };
+
+    // The text that the copy button of a block copies.
+    const copied = new Map();
+    const copyOnly = (code, title, lines) => {
+        const button = code.parentElement.querySelector(".clip-button");
+        if (lines.length === 0) {
+            button?.remove();
+            return;
+        }
+        copied.set(code.parentElement, lines.join("\n"));
+        button?.setAttribute("title", title);
+        button?.setAttribute("aria-label", title);
+    };
+    const linesOf = (code) => code.textContent.trimEnd().split("\n");
+
+    for (const code of document.querySelectorAll("figure.listing code.language-diff")) {
+        const lines = linesOf(code);
+        const added = lines.filter((line) => line.startsWith("+"));
+        copyOnly(code, "Copy the added lines", added.map((line) => line.slice(1)));
+        const caption = code.closest("figure").querySelector("figcaption").textContent;
+        const language = { rs: "rust", toml: "ini" }[caption.match(/\.(rs|toml)\b/)?.[1]];
+        code.replaceChildren(...lines.map((line) => markLine(line, language ?? "plaintext")));
+        code.classList.add("marked");
+    }
+
+    for (const code of document.querySelectorAll("main code.language-console")) {
+        // In other blocks, a line that begins with `>` is output.
+        const prompt = code.closest("figure.listing") ? /^[$>] / : /^\$ /;
+        const typed = [];
+        for (const line of linesOf(code)) {
+            if (typed.at(-1)?.endsWith("\\")) {
+                typed.push(line);
+            } else if (prompt.test(line)) {
+                typed.push(line.slice(2));
+            }
+        }
+        copyOnly(code, "Copy the commands", typed);
+    }
+
+    // mdBook's copy button gets its text from this global function.
+    const wholeText = window.playground_text;
+    window.playground_text = (block, hidden) => copied.get(block) ?? wholeText(block, hidden);
+})();

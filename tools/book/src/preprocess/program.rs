@@ -1,0 +1,40 @@
+//! `{{#program FOLDER}}` shows the reader's whole crate, with one collapsed section per file.
+
+use std::path::Path;
+
+use start::Sources;
+
+use super::listing;
+use crate::finding::{Problem, counted};
+
+/// Returns the sections that replace the directive.
+pub(super) fn expand(argument: &str, page_folder: &Path) -> Result<String, Problem> {
+    let wrong = |why: String| {
+        Problem::new(
+            format!("cannot show the program `{argument}`: {why}"),
+            "name a folder chapters/NN-name/small, relative to the page",
+        )
+    };
+    let folder = page_folder.join(argument);
+    if !folder.join("Cargo.toml").is_file() {
+        return Err(wrong("it has no Cargo.toml".to_owned()));
+    }
+    let sources = Sources::read(&folder).map_err(|error| wrong(error.to_string()))?;
+    let sections = sources.files.iter().map(|(name, text)| section(name, text));
+    Ok(sections.collect())
+}
+
+fn section(name: &str, text: &str) -> String {
+    let language = match name.rsplit_once('.') {
+        Some((_, "rs")) => "rust",
+        Some((_, "toml")) => "toml",
+        _ => "text",
+    };
+    let lines: Vec<String> = text.lines().map(str::to_owned).collect();
+    format!(
+        "<details class=\"program\">\n<summary><code>{}</code> ({})</summary>\n\n{}\n\n</details>\n",
+        listing::escape(name),
+        counted(lines.len(), "line"),
+        listing::code_block(language, &lines)
+    )
+}

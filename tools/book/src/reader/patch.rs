@@ -1,0 +1,168 @@
+//! Applies a diff as a reader does: finds the place by its text, without line numbers.
+//!
+//! Blank lines do not count when looking for the place, because readers space their code as they
+//! like.
+
+use crate::finding::Problem;
+
+/// Stands for unchanged lines that are not shown.
+pub(crate) const GAP: &str = " […]";
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Sign {
+    Keep,
+    Add,
+    Delete,
+}
+
+type Hunk<'a> = Vec<(Sign, &'a str)>;
+
+pub(crate) struct Patch<'a> {
+    hunks: Vec<Hunk<'a>>,
+}
+
+impl<'a> Patch<'a> {
+    pub(crate) fn parse(diff: &'a str) -> Result<Self, Problem> {
+        let mut hunks = Vec::new();
+        let lines: Vec<&str> = diff.lines().map(str::trim_end).collect();
+        for lines in lines.split(|line| line.trim() == GAP.trim()) {
+            let hunk: Hunk<'_> = lines
+                .iter()
+                .map(|it| signed(it))
+                .collect::<Result<_, _>>()?;
+            if !hunk.is_empty() {
+                hunks.push(hunk);
+            }
+        }
+        if hunks.iter().flatten().all(|(sign, _)| *sign == Sign::Keep) {
+            return Err(Problem::new(
+                "the diff changes nothing",
+                "begin added lines with `+`, and deleted lines with `-`",
+            ));
+        }
+        Ok(Self { hunks })
+    }
+
+    /// Applies the hunks one after the other. Each must match in exactly one place.
+    pub(crate) fn apply(&self, text: &'a str) -> Result<String, Problem> {
+        let mut lines: Vec<&str> = text.lines().map(str::trim_end).collect();
+        for hunk in &self.hunks {
+            lines = splice(hunk, &lines, locate(hunk, &lines)?);
+        }
+        Ok(lines.iter().flat_map(|line| [line, "\n"]).collect())
+    }
+}
+
+fn signed(line: &str) -> Result<(Sign, &str), Problem> {
+    match line.split_at_checked(1) {
+        Some(("+", rest)) => Ok((Sign::Add, rest)),
+        Some(("-", rest)) => Ok((Sign::Delete, rest)),
+        Some((" ", rest)) => Ok((Sign::Keep, rest)),
+        _ if line.is_empty() => Ok((Sign::Keep, line)),
+        _ => Err(Problem::new(
+            format!("the line `{line}` of the diff has no sign"),
+            "begin each line with `+`, `-` or a space",
+        )),
+    }
+}
+
+/// Returns the index of the line at which the hunk begins.
+fn locate(hunk: &Hunk<'_>, lines: &[&str]) -> Result<usize, Problem> {
+    let old = hunk
+        .iter()
+        .filter(|(sign, line)| *sign != Sign::Add && !line.is_empty());
+    let old: Vec<&str> = old.map(|(_, line)| *line).collect();
+    let Some(first) = old.first() else {
+        return Err(Problem::new(
+            "a hunk has only added lines, so the reader cannot tell where they go",
+            "show an unchanged line before or after them",
+        ));
+    };
+    let matching = |at: usize| {
+        let rest = lines[at..].iter().filter(|line| !line.is_empty());
+        rest.zip(&old)
+            .take_while(|(have, want)| have == want)
+            .count()
+    };
+    let starts = || (0..lines.len()).filter(|&at| lines[at] == *first);
+    let places: Vec<usize> = starts().filter(|&at| matching(at) == old.len()).collect();
+    match places[..] {
+        [place] => {
+            let leading = hunk.iter().filter(|(sign, _)| *sign != Sign::Add);
+            let shown = leading.take_while(|(_, line)| line.is_empty()).count();
+            let before = lines[..place].iter().rev().take(shown);
+            Ok(place - before.take_while(|line| line.is_empty()).count())
+        }
+        [] => {
+            let best = starts().max_by_key(|&at| matching(at));
+            let count = best.map_or(0, matching);
+            let rest = lines[best.unwrap_or(lines.len())..].iter();
+            let instead = rest.filter(|line| !line.is_empty()).nth(count);
+            let context = old[count.saturating_sub(2)..count].iter();
+            let mut diff: Vec<String> = context.map(|line| format!("  {line}")).collect();
+            diff.push(format!("- {}", old[count]));
+            diff.extend(instead.map(|line| format!("+ {line}")));
+            Err(Problem::new(
+                format!(
+                    "a hunk matches nowhere (- is on the page, + is in the reader's file):\n{}",
+                    diff.join("\n")
+                ),
+                "show the lines as the earlier blocks leave them, with their indentation",
+            ))
+        }
+        _ => Err(Problem::new(
+            format!(
+                "a hunk matches in {} places:\n{}",
+                places.len(),
+                old.join("\n")
+            ),
+            "show more unchanged lines around the change",
+        )),
+    }
+}
+
+fn splice<'a>(hunk: &Hunk<'a>, lines: &[&'a str], start: usize) -> Vec<&'a str> {
+    let mut result = lines[..start].to_vec();
+    let mut rest = lines[start..].iter().copied().peekable();
+    for &(sign, line) in hunk {
+        if sign == Sign::Add {
+            result.push(line);
+            continue;
+        }
+        while let Some(blank) = rest.next_if(|next| next.is_empty() && !line.is_empty()) {
+            result.push(blank);
+        }
+        if rest.next_if_eq(&line).is_some() && sign == Sign::Keep {
+            result.push(line);
+        }
+    }
+    result.extend(rest);
+    result
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn apply(diff: &str, text: &str) -> Result<String, String> {
+        let patched = Patch::parse(diff).and_then(|patch| patch.apply(text));
+        patched.map_err(|problem| problem.what)
+    }
+
+    #[test]
+    fn hunks_are_found_whatever_the_blank_lines() {
+        let patched = apply(" a\n-b\n+B\n […]\n d\n\n e\n+f", "a\n\nb\nc\nd\ne\n");
+        assert_eq!(patched.unwrap(), "a\n\nB\nc\nd\ne\nf\n");
+        assert_eq!(apply("\n+x\n+\n b", "a\n\nb\n").unwrap(), "a\n\nx\n\nb\n");
+    }
+
+    #[test]
+    fn a_hunk_must_match_in_exactly_one_place() {
+        let problem = |diff| apply(diff, "a\nb\na\nc\n").unwrap_err();
+        assert!(problem(" a\n+x").contains("in 2 places"));
+        assert!(problem(" b\n-c").ends_with("  b\n- c\n+ a"));
+        assert!(problem("+x").contains("only added lines"));
+        assert!(problem("b\n+x").contains("has no sign"));
+        assert!(problem(" b").contains("changes nothing"));
+    }
+}

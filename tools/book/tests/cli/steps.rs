@@ -1,0 +1,72 @@
+//! The blocks that a reader acts on: their captions, and the mistakes that an author can make.
+
+use crate::fixture::Book;
+
+const PAGE: &str = "book/src/01-page.md";
+
+fn chapter(text: &str) -> Book {
+    let book = Book::new();
+    let summary = book.read("book/src/SUMMARY.md") + "- [Chapter](01-page.md)\n";
+    book.write("book/src/SUMMARY.md", &summary);
+    book.write(
+        "chapters/01/small/Cargo.toml",
+        "# ANCHOR: all\n[package]\n# ANCHOR_END: all\n",
+    );
+    book.write(PAGE, text);
+    book
+}
+
+#[test]
+fn captions_say_what_to_do_and_the_check_runs_no_terminal_block() {
+    let book = chapter(
+        "# Chapter\n\n```rust,append=src/node.rs\nfn f() {}\n```\n\n\
+         ```console,terminal=2,running\n$ false\n```\n\n\
+         ```toml\n{{#include ../../chapters/01/small/Cargo.toml}}\n```\n\n\
+         {{#program ../../chapters/01/small}}\n",
+    );
+    book.check().assert_success();
+    let html = book.read("target/book/01-page.html");
+    for text in [
+        ">src/node.rs · add at the end<",
+        ">Terminal 2 · in the same folder as terminal 1 · leave it running<",
+        ">Cargo.toml · nothing to type<",
+        "<summary><code>Cargo.toml</code> (1 line)</summary>",
+    ] {
+        assert!(html.contains(text), "the page lacks {text}");
+    }
+}
+
+#[test]
+fn a_block_that_cannot_be_followed_is_a_problem() {
+    let long = "//\n".repeat(41);
+    for (info, body, problem) in [
+        (
+            "rust,create=a.rs",
+            long.as_str(),
+            "listing of 41 lines of a.rs, more than 40",
+        ),
+        (
+            "rust,create=../a.rs",
+            "//\n",
+            "`rust,create=../a.rs` is not a change",
+        ),
+        (
+            "rust,edit=a.rs",
+            "+//\n",
+            "`rust,edit=a.rs` is not a change",
+        ),
+        (
+            "diff,edit=a.rs",
+            "x\n",
+            "the line `x` of the diff has no sign",
+        ),
+        (
+            "console,terminal=1,fast",
+            "$ ls\n",
+            "unknown attribute `fast`",
+        ),
+    ] {
+        let book = chapter(&format!("# Chapter\n\n```{info}\n{body}```\n"));
+        book.run(&["build"]).finds(&format!("{PAGE}:3"), problem);
+    }
+}
