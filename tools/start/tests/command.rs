@@ -1,0 +1,132 @@
+//! Runs `cargo start` as readers do, in a small repository.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use tempfile::TempDir;
+
+const MANIFEST: &str = "[package]\nname = \"small\"\nedition = \"2024\"\n\n\
+    [dependencies]\nengine = { path = \"../../engine\" }\n";
+
+struct Repository {
+    parent: TempDir,
+}
+
+impl Repository {
+    fn new() -> Self {
+        let repository = Self {
+            parent: tempfile::tempdir().unwrap(),
+        };
+        for (name, text) in [
+            ("book.toml", ""),
+            ("Cargo.lock", "version = 4\n"),
+            (
+                "Cargo.toml",
+                "[workspace]\nmembers = [\"engine\"]\nexclude = [\"mine\"]\n",
+            ),
+            ("engine/Cargo.toml", "[package]\nname = \"engine\"\n"),
+            ("engine/src/lib.rs", ""),
+            ("chapters/01-a/small/Cargo.toml", MANIFEST),
+            (
+                "chapters/01-a/small/src/main.rs",
+                "// ANCHOR: a\n// one\n// ANCHOR_END: a\n",
+            ),
+            ("chapters/02-b/small/src/main.rs", "// two\n"),
+        ] {
+            let path = repository.path(name);
+            fs::create_dir_all(path.parent().unwrap()).unwrap();
+            fs::write(path, text).unwrap();
+        }
+        repository
+    }
+
+    fn path(&self, name: &str) -> PathBuf {
+        self.parent.path().join("the book").join(name)
+    }
+
+    fn read(&self, name: &str) -> String {
+        fs::read_to_string(self.path(name)).unwrap()
+    }
+
+    /// Asserts the exit code, and returns what was printed.
+    #[track_caller]
+    fn start(&self, arguments: &[&str], code: i32) -> String {
+        run(env!("CARGO_BIN_EXE_start"), arguments, &self.path(""), code)
+    }
+}
+
+#[track_caller]
+fn run(program: &str, arguments: &[&str], folder: &Path, code: i32) -> String {
+    let output = Command::new(program)
+        .args(arguments)
+        .current_dir(folder)
+        .output()
+        .unwrap();
+    let printed = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
+    assert_eq!(output.status.code(), Some(code), "{printed}");
+    printed
+}
+
+#[test]
+fn a_chapter_starts_with_the_end_of_the_one_before_it() {
+    let repository = Repository::new();
+    assert!(repository.start(&["02"], 0).contains("cd mine/small"));
+    assert_eq!(repository.read("mine/small/src/main.rs"), "// one\n");
+    assert_eq!(repository.read("mine/small/Cargo.toml"), MANIFEST);
+    repository.start(&["2", "mine/end", "--finished"], 0);
+    assert_eq!(repository.read("mine/end/src/main.rs"), "// two\n");
+}
+
+#[test]
+fn the_readers_work_is_never_overwritten() {
+    let repository = Repository::new();
+    repository.start(&["02"], 0);
+    let refusal = repository.start(&["02", "--finished"], 1);
+    assert!(
+        refusal.contains("cargo start 02 mine/small-02 --finished"),
+        "{refusal}"
+    );
+    assert_eq!(repository.read("mine/small/src/main.rs"), "// one\n");
+}
+
+#[test]
+fn cargo_accepts_the_crate_in_any_folder() {
+    let repository = Repository::new();
+    for folder in ["mine/other", "mine/a/b", "inside", "a/b", "../outside"] {
+        repository.start(&["02", folder], 0);
+        let arguments = ["metadata", "--offline", "--format-version=1"];
+        run(env!("CARGO"), &arguments, &repository.path(folder), 0);
+    }
+}
+
+#[test]
+fn a_chapter_that_begins_a_crate_gives_the_first_command() {
+    let repository = Repository::new();
+    assert!(
+        repository
+            .start(&["14"], 0)
+            .contains("cargo new mine/store")
+    );
+    assert!(!repository.path("mine").exists());
+}
+
+#[test]
+fn wrong_arguments_exit_with_code_2() {
+    let repository = Repository::new();
+    for arguments in [
+        &[][..],
+        &["0"],
+        &["17"],
+        &["x"],
+        &["02", "-f"],
+        &["02", "a", "b"],
+    ] {
+        assert!(
+            repository
+                .start(arguments, 2)
+                .contains("Usage: cargo start")
+        );
+    }
+    assert!(repository.start(&["--help"], 0).contains("--finished"));
+}
