@@ -1,6 +1,8 @@
 //! A rolling upgrade, a rollback and a final upgrade, while clients write.
 //!
-//! `PREVIOUS_RELEASE` is the path of the old binary, which `.ci/previous-release` builds.
+//! `PREVIOUS_RELEASE` is the path of the old binary, which `.ci/previous-release` builds. The
+//! ignored tests need `OLDEST_RELEASE`, from `.ci/previous-release oldest`: that program knows only
+//! cluster version 1, so it shows whether a held cluster really keeps to the old formats.
 
 use std::cell::Cell;
 use std::error::Error;
@@ -9,29 +11,53 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Duration;
 
+use harness::needs;
 use pb::auth_client::AuthClient;
 use pb::kv_client::KvClient;
 use pb::lease_client::LeaseClient;
 use pb::maintenance_client::MaintenanceClient;
 use pb::request_op::Request as Operation;
+use raft_kv_server::formats::CLUSTER_VERSION;
 use raft_kv_server::proto::{authpb, etcdserverpb as pb, mvccpb};
 
 use crate::backups::snapshot;
 use crate::support::{Member, PROGRAM, Sandbox, output, put, start_all, until};
 
-/// Makes the current version keep to the formats of the previous release.
-const HOLD: &str = " --max-cluster-version 1";
+/// The newest cluster version of the previous release.
+const PREVIOUS_VERSION: u32 = 3;
 
 /// Members save often, so that each version opens files that the other one has written.
 const OPTIONS: &str = "--snapshot-count 10";
 
-/// The path of the old binary. If there is none, says that the test is skipped.
-fn previous_release() -> Option<PathBuf> {
-    let path = std::env::var_os("PREVIOUS_RELEASE");
-    if path.is_none() {
-        eprintln!("skipped: PREVIOUS_RELEASE is not set");
+/// An old program, and the cluster version at which it runs.
+struct Release {
+    program: PathBuf,
+    version: u32,
+    /// Makes this program stay at `version`.
+    options: String,
+}
+
+impl Release {
+    fn previous(version: u32) -> Option<Self> {
+        Some(Release {
+            program: needs::variable("PREVIOUS_RELEASE")?,
+            version,
+            options: hold(version),
+        })
     }
-    path.map(PathBuf::from)
+
+    fn oldest() -> Option<Self> {
+        Some(Release {
+            program: needs::variable("OLDEST_RELEASE")?,
+            version: 1,
+            options: String::new(),
+        })
+    }
+}
+
+/// The option that makes a member keep to the formats of a cluster version.
+fn hold(version: u32) -> String {
+    format!(" --max-cluster-version {version}")
 }
 
 fn range(key: &str) -> pb::RangeRequest {
@@ -204,21 +230,26 @@ async fn have_the_same_keys(members: &[&Member]) -> Vec<mvccpb::KeyValue> {
 /// Three members, and the number of keys that the background client has written.
 struct Cluster {
     members: [Member; 3],
+    /// The options that each member has with either program.
+    options: [String; 3],
     written: Cell<usize>,
     sandbox: Sandbox,
 }
 
 impl Cluster {
-    async fn start(program: &Path) -> Self {
+    async fn start(old: &Release) -> Self {
         let sandbox = Sandbox::new();
         let mut members = sandbox.listed(OPTIONS);
+        let options = members.each_ref().map(|member| member.options.clone());
         for member in &mut members {
-            member.program = program.into();
+            member.program.clone_from(&old.program);
+            member.options += &old.options;
         }
         start_all(&mut members).await;
         let written = Cell::new(0);
         Cluster {
             members,
+            options,
             written,
             sandbox,
         }
@@ -244,6 +275,7 @@ impl Cluster {
             }
         };
         let member = &mut self.members[index];
+        let options = self.options[index].clone() + options;
         let restarting = async {
             member.stop().await;
             let enough = written.get() + 15;
@@ -252,7 +284,7 @@ impl Cluster {
             })
             .await;
             member.program = program.into();
-            member.options = member.options.replace(HOLD, "") + options;
+            member.options = options;
             member.start().await;
             member.tolerates(1.0).await;
             is_done.set(true);
@@ -291,33 +323,38 @@ impl Cluster {
     }
 }
 
-#[tokio::test]
-async fn an_upgrade_and_a_rollback_refuse_no_write() {
-    let Some(old) = previous_release() else {
-        return;
-    };
+async fn upgrade_and_roll_back(old: &Release) {
+    let old_version = Some(old.version.into());
     let new = Path::new(PROGRAM);
-    let mut cluster = Cluster::start(&old).await;
+    let mut cluster = Cluster::start(old).await;
+    // The oldest release has no metric for its version.
+    let is_at_version = async || cluster.version_of(0).await.or(Some(1.0)) == old_version;
+    until("the old cluster version", async || {
+        is_at_version().await.then_some(())
+    })
+    .await;
 
     for index in 0..3 {
-        cluster.restart(index, new, HOLD).await;
-        assert_eq!(cluster.version_of(index).await, Some(1.0));
+        cluster.restart(index, new, &hold(old.version)).await;
+        assert_eq!(cluster.version_of(index).await, old_version);
     }
-    cluster.verify_backup_with(&old).await;
+    cluster.verify_backup_with(&old.program).await;
 
     for index in 0..3 {
-        cluster.restart(index, &old, "").await;
+        cluster.restart(index, &old.program, &old.options).await;
     }
     cluster.verify_backup_with(new).await;
 
     for index in 0..2 {
         cluster.restart(index, new, "").await;
-        assert_eq!(cluster.version_of(index).await, Some(1.0));
+        assert_eq!(cluster.version_of(index).await, old_version);
     }
     cluster.restart(2, new, "").await;
     for index in 0..3 {
-        let has_risen = async || (cluster.version_of(index).await == Some(3.0)).then_some(());
-        until("cluster version 3", has_risen).await;
+        let has_risen = async || {
+            (cluster.version_of(index).await == Some(CLUSTER_VERSION.into())).then_some(())
+        };
+        until("the newest cluster version", has_risen).await;
     }
     // Now the files and the commands have the new formats.
     cluster.restart(0, new, "").await;
@@ -332,27 +369,23 @@ async fn an_upgrade_and_a_rollback_refuse_no_write() {
     cluster.check().await;
 }
 
-#[tokio::test]
-async fn old_and_new_members_send_each_other_snapshots() {
-    let Some(old) = previous_release() else {
-        return;
-    };
+async fn exchange_snapshots(old: &Release) {
     let sandbox = Sandbox::new();
     // The log of a restored cluster lacks the first entries, so a new member needs a snapshot.
-    let mut source = sandbox.plain("source", "");
-    source.program.clone_from(&old);
+    let mut source = sandbox.plain("source", &old.options);
+    source.program.clone_from(&old.program);
     source.start().await;
     change_keys(&source).await;
     fs::write(sandbox.path("backup"), snapshot(&source).await).unwrap();
-    let mut restore = Command::new(&old);
+    let mut restore = Command::new(&old.program);
     restore.args(["restore", "backup", "--data-dir", "a.etcd"]);
     output(restore.current_dir(sandbox.path(""))).unwrap();
 
-    let mut a = sandbox.plain("a", OPTIONS);
-    a.program.clone_from(&old);
+    let mut a = sandbox.plain("a", &format!("{OPTIONS}{}", old.options));
+    a.program.clone_from(&old.program);
     a.start().await;
     use_leases(&a).await;
-    let options = format!("{OPTIONS} --log-level debug --join {}{HOLD}", a.client);
+    let options = format!("{OPTIONS} --log-level debug --join {}", a.client) + &hold(old.version);
     let mut b = sandbox.plain("b", &options);
     b.start().await;
     have_the_same_keys(&[&a, &b]).await;
@@ -374,10 +407,47 @@ async fn old_and_new_members_send_each_other_snapshots() {
         change_keys(&b).await;
         use_leases(&b).await;
     }
-    let mut c = sandbox.plain("c", &format!("--join {}", b.client));
-    c.program = old;
+    let mut c = sandbox.plain("c", &format!("--join {}{}", b.client, old.options));
+    c.program.clone_from(&old.program);
     c.start().await;
     b.logged("took a snapshot").await;
     change_keys(&c).await;
     have_the_same_keys(&[&a, &b, &c]).await;
+}
+
+#[tokio::test]
+async fn an_upgrade_and_a_rollback_refuse_no_write() {
+    if let Some(old) = Release::previous(PREVIOUS_VERSION) {
+        upgrade_and_roll_back(&old).await;
+    }
+}
+
+#[tokio::test]
+async fn an_upgrade_that_raises_the_cluster_version_refuses_no_write() {
+    if let Some(old) = Release::previous(1) {
+        upgrade_and_roll_back(&old).await;
+    }
+}
+
+#[tokio::test]
+#[ignore = "needs a second release; run it with --ignored"]
+async fn an_upgrade_from_the_oldest_release_and_a_rollback_refuse_no_write() {
+    if let Some(old) = Release::oldest() {
+        upgrade_and_roll_back(&old).await;
+    }
+}
+
+#[tokio::test]
+async fn old_and_new_members_send_each_other_snapshots() {
+    if let Some(old) = Release::previous(PREVIOUS_VERSION) {
+        exchange_snapshots(&old).await;
+    }
+}
+
+#[tokio::test]
+#[ignore = "needs a second release; run it with --ignored"]
+async fn the_oldest_release_and_new_members_send_each_other_snapshots() {
+    if let Some(old) = Release::oldest() {
+        exchange_snapshots(&old).await;
+    }
 }

@@ -1,6 +1,6 @@
 //! The members agree on a version before they use it.
 
-use crate::support::{Member, PROGRAM, Sandbox, previous_release, start_all, until};
+use crate::support::{Member, PROGRAM, Sandbox, start_all, until};
 
 async fn reaches(member: &Member, version: f64) {
     until(&format!("cluster version {version}"), async || {
@@ -37,8 +37,9 @@ async fn the_version_rises_only_when_every_member_is_present_and_allows_it() {
 }
 
 #[tokio::test]
-async fn the_previous_release_is_refused_once_the_version_has_risen() {
-    let Some(old) = previous_release() else {
+#[ignore = "needs a second release; run it with --ignored"]
+async fn the_oldest_release_is_refused_once_the_version_has_risen() {
+    let Some(old) = harness::needs::variable("OLDEST_RELEASE") else {
         return;
     };
     let sandbox = Sandbox::new();
