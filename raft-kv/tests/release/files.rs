@@ -1,32 +1,34 @@
-//! A data directory and a backup that the release wrote. The script `fixtures/record` made them, and
-//! shows the requests whose results these tests expect.
+//! A data directory and a backup that each release wrote. The script `fixtures/record` shows the
+//! requests whose results these tests expect.
 
 use std::fs;
 use std::process::Command;
 
-use ch15_etcd_clients::proto::etcdserverpb as pb;
 use pb::auth_client::AuthClient;
 use pb::kv_client::KvClient;
 use pb::lease_client::LeaseClient;
 use pb::maintenance_client::MaintenanceClient;
+use raft_kv_server::proto::etcdserverpb as pb;
 use tonic::metadata::AsciiMetadataValue;
 use tonic::{Code, Request};
 
 use crate::support::{Member, Sandbox, output, put};
 
-const ARCHIVE: &str = concat!(
-    env!("CARGO_MANIFEST_DIR"),
-    "/tests/release/fixtures/9407b209.tar.gz"
-);
+/// Wrote its files at cluster version 1.
+const OLDEST: &[u8] = include_bytes!("fixtures/9407b209.tar.gz");
+
+/// Wrote its files at cluster version 3, so its backup has etcd's format.
+const PREVIOUS: &[u8] = include_bytes!("fixtures/e2abddda.tar.gz");
 
 /// The revision at which the recording ended.
 const REVISION: i64 = 16;
 
 /// Unpacks the archive, and returns the hash that the release reported.
-fn unpack() -> (Sandbox, u32) {
+fn unpack(archive: &[u8]) -> (Sandbox, u32) {
     let sandbox = Sandbox::new();
+    fs::write(sandbox.path("archive"), archive).unwrap();
     let mut tar = Command::new("tar");
-    output(tar.args(["-xzof", ARCHIVE]).current_dir(sandbox.path(""))).unwrap();
+    output(tar.args(["-xzof", "archive"]).current_dir(sandbox.path(""))).unwrap();
     let hash = fs::read_to_string(sandbox.path("hash")).unwrap();
     (sandbox, hash.trim().parse().unwrap())
 }
@@ -129,7 +131,15 @@ async fn has_the_leases(root: &User<'_>) {
     }
 }
 
-async fn has_the_users(member: &Member) {
+async fn has_the_users(root: &User<'_>) {
+    let member = root.member;
+    let mut auth = AuthClient::new(member.channel());
+    let users = auth.user_list(root.signed(pb::AuthUserListRequest {}));
+    let users = users.await.unwrap().into_inner().users;
+    assert_eq!(users, ["logged", "root", "saved"]);
+    let roles = auth.role_list(root.signed(pb::AuthRoleListRequest {}));
+    assert_eq!(roles.await.unwrap().get_ref().roles, ["logged", "saved"]);
+
     assert!(member.all_at(0).await.is_err(), "a token is required");
     for (name, own, other) in [
         ("saved", "saved/color", "logged/color"),
@@ -138,6 +148,9 @@ async fn has_the_users(member: &Member) {
         let user = User::log_in(member, name).await;
         assert_eq!(user.range([own, ""], 0).await.unwrap().count, 1);
         let refusal = user.range([other, ""], 0).await.unwrap_err();
+        assert_eq!(refusal.code(), Code::PermissionDenied);
+        let mut kv = KvClient::new(member.channel());
+        let refusal = kv.put(user.signed(put(own, ""))).await.unwrap_err();
         assert_eq!(refusal.code(), Code::PermissionDenied);
     }
 }
@@ -151,7 +164,7 @@ async fn opens_completely(sandbox: &Sandbox, data: &str, hash: u32) {
         let root = User::log_in(&member, "root").await;
         has_the_keys_and_their_history(&root, hash).await;
         has_the_leases(&root).await;
-        has_the_users(&member).await;
+        has_the_users(&root).await;
         let mut kv = KvClient::new(member.channel());
         let written = kv.put(root.signed(put("new", ""))).await.unwrap();
         assert_eq!(
@@ -166,15 +179,13 @@ async fn opens_completely(sandbox: &Sandbox, data: &str, hash: u32) {
     }
 }
 
-#[tokio::test]
-async fn a_directory_of_the_release_opens_and_its_log_is_replayed() {
-    let (sandbox, hash) = unpack();
+async fn opens_the_directory(archive: &[u8]) {
+    let (sandbox, hash) = unpack(archive);
     opens_completely(&sandbox, "data", hash).await;
 }
 
-#[tokio::test]
-async fn a_backup_of_the_release_is_verified_and_restored() {
-    let (sandbox, hash) = unpack();
+async fn restores_the_backup(archive: &[u8]) {
+    let (sandbox, hash) = unpack(archive);
     let report = sandbox.run("verify backup.db").unwrap();
     let summary = format!("9 keys at revision {REVISION}, hash {hash}");
     assert!(report.contains(&summary), "{report}");
@@ -184,12 +195,41 @@ async fn a_backup_of_the_release_is_verified_and_restored() {
     opens_completely(&sandbox, "new", hash).await;
 }
 
-#[tokio::test]
-async fn a_directory_of_the_release_is_salvaged() {
-    let (sandbox, hash) = unpack();
+async fn salvages_the_directory(archive: &[u8]) {
+    let (sandbox, hash) = unpack(archive);
     sandbox.run("salvage salvaged.db --data-dir data").unwrap();
     sandbox
         .run("restore salvaged.db --data-dir new --bump-revision 0")
         .unwrap();
     opens_completely(&sandbox, "new", hash).await;
+}
+
+#[tokio::test]
+async fn a_directory_of_the_oldest_release_opens_and_its_log_is_replayed() {
+    opens_the_directory(OLDEST).await;
+}
+
+#[tokio::test]
+async fn a_backup_of_the_oldest_release_is_verified_and_restored() {
+    restores_the_backup(OLDEST).await;
+}
+
+#[tokio::test]
+async fn a_directory_of_the_oldest_release_is_salvaged() {
+    salvages_the_directory(OLDEST).await;
+}
+
+#[tokio::test]
+async fn a_directory_of_the_previous_release_opens_and_its_log_is_replayed() {
+    opens_the_directory(PREVIOUS).await;
+}
+
+#[tokio::test]
+async fn a_backup_of_the_previous_release_is_verified_and_restored() {
+    restores_the_backup(PREVIOUS).await;
+}
+
+#[tokio::test]
+async fn a_directory_of_the_previous_release_is_salvaged() {
+    salvages_the_directory(PREVIOUS).await;
 }

@@ -7,12 +7,12 @@
 use std::collections::BTreeMap;
 use std::fmt::{Debug, Write};
 
-use ch14_key_value_store::api::{
+use raft_kv_server::lease::{LeaseCommand, LeaseOutput};
+use raft_kv_server::state::{Change, Command, Output, RecordUpdate, RecordUpdateResult};
+use raft_kv_store::api::{
     self, Answer, Compare, Delete, Error, Found, KeyValue, Keys, Operation, Outcome, Property, Put,
     Range, Relation, SortBy, Txn,
 };
-use ch15_etcd_clients::lease::{LeaseCommand, LeaseOutput};
-use ch15_etcd_clients::state::{Change, Changed, Command, Extra, Output};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
@@ -131,7 +131,7 @@ fn transactions() -> Vec<(String, Txn)> {
 
 #[test]
 fn commands_have_the_bytes_of_the_release() {
-    let extra = Extra {
+    let extra = RecordUpdate {
         expected: vec![("a".into(), None), ("b".into(), Some("old".into()))],
         changes: vec![("a".into(), Some("new".into())), ("b".into(), None)],
     };
@@ -224,7 +224,11 @@ fn outputs_have_the_bytes_of_the_release() {
     ] {
         all.push((format!("Store/Err/{error:?}"), store(Err(error))));
     }
-    for changed in [Changed::Yes, Changed::Unexpected, Changed::TooLarge] {
+    for changed in [
+        RecordUpdateResult::Yes,
+        RecordUpdateResult::Unexpected,
+        RecordUpdateResult::TooLarge,
+    ] {
         all.push((format!("Extra/{changed:?}"), Output::Extra(changed)));
     }
     for output in [

@@ -1,0 +1,89 @@
+//! A data directory and a backup that release e2abddda wrote, for a program with `VERSION = 2`.
+//! The script `fixtures/record` made them.
+//!
+//! If a test fails, users could not open their files: change the code, and not the test.
+#![cfg(unix)]
+
+mod bank;
+
+use std::fs;
+use std::path::Path;
+use std::process::Command;
+use std::time::Duration;
+
+use bank::{Bank, Receipt, keyed_orders, orders};
+use raft_node::once::Once;
+use raft_node::transport::MemoryTransport;
+use raft_node::{Node, backup};
+use tempfile::TempDir;
+
+const ARCHIVE: &str = concat!(
+    env!("CARGO_MANIFEST_DIR"),
+    "/tests/release/fixtures/e2abddda.tar.gz"
+);
+
+fn unpack() -> TempDir {
+    let files = TempDir::new().unwrap();
+    let mut tar = Command::new("tar");
+    let status = tar.args(["-xzof", ARCHIVE]).current_dir(&files).status();
+    assert!(status.unwrap().success());
+    files
+}
+
+async fn start(directory: &Path) -> Node<Once<Bank>> {
+    let builder = Node::open(directory).transport(MemoryTransport::new());
+    let builder = builder.patience(Duration::from_secs(120));
+    builder.start().await.unwrap()
+}
+
+/// Checks the contents of the directory `data`. Checks them again after a restart, because the node
+/// may have migrated its files.
+async fn opens_completely(files: &Path, data: &str) {
+    let contexts = fs::read_to_string(files.join("contexts")).unwrap();
+    for _ in 0..2 {
+        let node = start(&files.join(data)).await;
+        let bank = node.read(|once| once.machine().clone()).await.unwrap();
+        assert_eq!(bank.orders, [orders("saved"), orders("logged")].concat());
+        let balances = [("logged".into(), 70), ("saved".into(), 70)];
+        assert_eq!(bank.balances, balances.into());
+        // The retries below add contexts.
+        assert_eq!(format!("{:?}", &bank.contexts[..8]), contexts);
+        assert_eq!(bank.migrations, [2]);
+
+        // A retry gets the stored output, and is not applied again.
+        let retries = keyed_orders("saved").chain(keyed_orders("logged"));
+        let totals = [0, 100, 70, 70, 70, 170, 140, 140];
+        for (retry, (number, total)) in retries.zip((1..).zip(totals)) {
+            let output = node.propose(retry).await.unwrap();
+            assert_eq!(output, Ok(Receipt { number, total }));
+        }
+        node.stop().await;
+    }
+
+    let node = start(&files.join(data)).await;
+    let order = keyed_orders("new").next().unwrap();
+    assert_eq!(node.propose(order).await.unwrap().unwrap().number, 9);
+    node.stop().await;
+}
+
+#[tokio::test]
+async fn a_directory_of_the_release_opens_and_its_log_is_replayed() {
+    let files = unpack();
+    opens_completely(files.path(), "data").await;
+}
+
+#[tokio::test]
+async fn a_backup_of_the_release_is_restored() {
+    let files = unpack();
+    let files = files.path();
+    backup::restore::<Once<Bank>>(&files.join("backup"), &files.join("new")).unwrap();
+    opens_completely(files, "new").await;
+}
+
+#[tokio::test]
+async fn a_directory_of_the_release_is_recovered_as_a_new_cluster() {
+    let files = unpack();
+    let files = files.path();
+    backup::recover::<Once<Bank>>(&files.join("data"), &files.join("new")).unwrap();
+    opens_completely(files, "new").await;
+}
