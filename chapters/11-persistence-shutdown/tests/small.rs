@@ -9,7 +9,8 @@ use std::fs;
 
 use ch11_persistence_shutdown::small;
 use durable::Data;
-use support::{Node, Program, any_address, eventually};
+use harness::poll::blocking::eventually;
+use support::{Node, Program, any_address};
 
 const SMALL: Program = Program(env!("CARGO_BIN_EXE_ch11-small"));
 

@@ -2,7 +2,7 @@
 //!
 //! The scripts of etcd-io/raft are read from the directory in the environment variable
 //! `ETCD_RAFT_DIR`, for example a clone of <https://github.com/etcd-io/raft>. If the variable is
-//! not set, the tests that need these scripts print "skipped" and pass.
+//! not set, the tests that need these scripts are skipped.
 
 // Two test binaries share this file, and neither uses all of it.
 #![allow(dead_code)]
@@ -19,13 +19,10 @@ pub(crate) fn run_etcd_scripts<A>(
     compare: impl Fn(&Script, A) -> Result<(), String>,
     new_interpreter: impl Fn() -> A,
 ) {
-    let Some(root) = std::env::var_os("ETCD_RAFT_DIR") else {
-        say(&format!(
-            "skipped: {folder} of etcd-io/raft, because ETCD_RAFT_DIR is not set"
-        ));
+    let Some(root) = harness::needs::variable("ETCD_RAFT_DIR") else {
         return;
     };
-    let folder = PathBuf::from(root).join(folder);
+    let folder = root.join(folder);
     let paths = scripts_in(&folder);
     assert!(
         !paths.is_empty(),
@@ -36,7 +33,7 @@ pub(crate) fn run_etcd_scripts<A>(
 }
 
 /// Prints a line that the test harness does not capture. The harness hides `println!` output when a
-/// test passes, but the names of skipped and completed scripts should be visible.
+/// test passes, but the names of the scripts should be visible.
 fn say(line: &str) {
     // Ignore errors: a closed stdout should not fail the test.
     let _ = writeln!(std::io::stdout(), "{line}");

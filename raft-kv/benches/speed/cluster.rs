@@ -1,12 +1,12 @@
 //! Three members that run the same program.
 
 use std::fs;
-use std::net::TcpListener;
 use std::path::Path;
 use std::process::Command;
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
+use harness::free_address;
 use raft_kv_server::proto::etcdserverpb::maintenance_client::MaintenanceClient;
 use raft_kv_server::proto::etcdserverpb::{PutRequest, StatusRequest};
 use rand::rngs::StdRng;
@@ -55,7 +55,7 @@ impl Dataset {
 pub(crate) struct Cluster {
     pub(crate) members: Vec<Process>,
     /// The client URL of each member.
-    pub(crate) urls: Vec<String>,
+    pub(crate) urls: [String; MEMBERS],
     pub(crate) dataset: Dataset,
     /// Chooses the keys. All clusters have the same seed.
     pub(crate) random: StdRng,
@@ -67,8 +67,8 @@ impl Cluster {
     pub(crate) async fn start(program: &Program, dataset: Dataset, parent: &Path) -> Result<Self> {
         fs::create_dir_all(parent)?;
         let directory = TempDir::with_prefix_in("speed-", parent)?;
-        let mut urls = free_urls(2 * MEMBERS)?;
-        let peers = urls.split_off(MEMBERS);
+        let free_urls = || [(); MEMBERS].map(|()| format!("http://{}", free_address()));
+        let (urls, peers) = (free_urls(), free_urls());
         let all = peers.iter().enumerate();
         let all: Vec<String> = all.map(|(at, url)| format!("m{at}={url}")).collect();
         let mut members = Vec::new();
@@ -154,17 +154,4 @@ impl Cluster {
         let mut members = self.members.iter();
         members.try_fold(0.0, |largest, it| Ok(it.memory(field)?.max(largest)))
     }
-}
-
-/// Returns URLs with unused ports. They are below the range of outgoing connections, so that no
-/// client takes the port of a member while it restarts.
-fn free_urls(count: usize) -> Result<Vec<String>> {
-    let first = 10_000 + u16::try_from(getrandom::u32()? % 20_000)?;
-    let free = (first..32_768).filter(|port| TcpListener::bind(("127.0.0.1", *port)).is_ok());
-    let urls = free.map(|port| format!("http://127.0.0.1:{port}"));
-    let urls: Vec<String> = urls.take(count).collect();
-    if urls.len() < count {
-        return Err("there are too few free ports".into());
-    }
-    Ok(urls)
 }

@@ -10,6 +10,7 @@
 //! As root on Linux, each member gets its own network namespace (this needs `iproute2`) and its own
 //! file system, which can lose power (this also needs `xfsprogs`). Otherwise, or if
 //! `CHAOS_NAMESPACES` is `no`, relays cut the links, and a power failure only kills the process.
+//! The test then reports these parts as skipped.
 
 mod client;
 mod counters;
@@ -35,7 +36,7 @@ use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 use tokio::sync::watch;
 use tokio::task::JoinSet;
-use tokio::time::{sleep, timeout};
+use tokio::time::timeout;
 use tonic::transport::{Channel, Endpoint};
 
 use client::Client;
@@ -117,8 +118,7 @@ struct Test {
 impl Test {
     /// Starts the members and the clients.
     async fn new(directory: &Path, seed: u64) -> Result<Test, String> {
-        let mut random = StdRng::seed_from_u64(seed);
-        let mut members = Members::new(directory, &mut random).await?;
+        let mut members = Members::new(directory).await?;
         let connect = |address: &String| {
             let endpoint = Endpoint::from_shared(format!("http://{address}"));
             endpoint.expect("the URL is valid").connect_lazy()
@@ -126,7 +126,7 @@ impl Test {
         let channels: Vec<Channel> = members.clients.iter().map(connect).collect();
         for (id, member) in channels.iter().enumerate() {
             members.start(id)?;
-            wait_for(member).await?;
+            wait_for(member).await;
         }
 
         let addresses = members.clients.clone();
@@ -154,7 +154,7 @@ impl Test {
         Ok(Test {
             members,
             channels,
-            random,
+            random: StdRng::seed_from_u64(seed),
             shared,
             registers,
             watched,
@@ -194,7 +194,7 @@ impl Test {
             network.cut(member(*from), member(*to), round.link)?;
         }
         for place in &round.paused {
-            self.members.signal(member(*place), "-STOP")?;
+            self.members.signal(member(*place), "STOP");
         }
         for place in &round.full {
             self.members.fill_disk(member(*place))?;
@@ -352,15 +352,11 @@ impl Test {
 }
 
 /// Waits until a member answers.
-async fn wait_for(member: &Channel) -> Result<(), String> {
-    let deadline = Instant::now() + TIMEOUT;
-    while Instant::now() < deadline {
-        let mut member = MaintenanceClient::new(member.clone());
+async fn wait_for(member: &Channel) {
+    let mut member = MaintenanceClient::new(member.clone());
+    harness::poll::until("a member to start", async || {
         let status = timeout(Duration::from_secs(1), member.status(StatusRequest {})).await;
-        if let Ok(Ok(_)) = status {
-            return Ok(());
-        }
-        sleep(Duration::from_millis(20)).await;
-    }
-    Err("a member does not start".to_owned())
+        status.ok()?.ok()
+    })
+    .await;
 }

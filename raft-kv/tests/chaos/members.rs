@@ -1,13 +1,10 @@
 //! The members of the cluster, each in its own process.
 
 use std::collections::BTreeSet;
-use std::fs::{File, OpenOptions};
-use std::net::TcpListener;
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Stdio};
+use std::process::Command;
 
-use rand::RngExt;
-use rand::rngs::StdRng;
+use harness::{Process, free_address, needs};
 
 use crate::disks::Disk;
 use crate::namespaces::{self, host};
@@ -19,10 +16,10 @@ pub(crate) struct Members {
     /// The addresses for clients.
     pub(crate) clients: Vec<String>,
     peers: Vec<String>,
+    /// `None` while a member is down. They are dropped before the disks that they use.
+    processes: Vec<Option<Process>>,
     /// Empty if the members cannot have their own file systems.
     disks: Vec<Disk>,
-    /// `None` while a member is down.
-    processes: Vec<Option<Child>>,
     /// The members whose disks have failed. They are allowed to exit on their own.
     failed: BTreeSet<usize>,
 }
@@ -33,18 +30,20 @@ const WITHOUT_SIGNAL: &str = r#"trap '' XFSZ && exec "$0" "$@""#;
 
 impl Members {
     /// Prepares three members. Their data and their output go to `directory`.
-    pub(crate) async fn new(directory: &Path, random: &mut StdRng) -> Result<Members, String> {
+    pub(crate) async fn new(directory: &Path) -> Result<Members, String> {
         let address = |id| {
             if namespaces::is_inside() {
                 (format!("{}:2379", host(id)), format!("{}:2380", host(id)))
             } else {
-                (free_address(random), free_address(random))
+                (free_address(), free_address())
             }
         };
         let (clients, peers): (Vec<_>, Vec<_>) = (0..3).map(address).unzip();
-        let disks = (0..3).map(|id| Disk::new(&directory.join(format!("disk-{id}"))));
+        // Outside the namespaces, the test must not mount anything.
+        let ids = (0..3).filter(|_| namespaces::is_inside());
+        let disks = ids.map(|id| Disk::new(&directory.join(format!("disk-{id}"))));
         let disks = disks.collect::<Result<_, _>>().unwrap_or_else(|why| {
-            println!("power failures only kill the processes: {why}");
+            needs::skip_part("power failures", why);
             Vec::new()
         });
         Ok(Members {
@@ -60,10 +59,6 @@ impl Members {
 
     /// Starts or restarts a member.
     pub(crate) fn start(&mut self, id: usize) -> Result<(), String> {
-        let output = || -> std::io::Result<File> {
-            let file = self.directory.join(format!("member-{id}.log"));
-            OpenOptions::new().create(true).append(true).open(file)
-        };
         let program = env!("CARGO_BIN_EXE_raft-kv");
         let mut command = if cfg!(target_os = "linux") {
             let mut shell = namespaces::command(id, "sh");
@@ -85,12 +80,9 @@ impl Members {
             command.arg("--join").arg(&self.clients[0]);
         }
         command.arg("--allow-plaintext");
-        let spawn = || {
-            let command = command.stdin(Stdio::null()).stdout(output()?);
-            command.stderr(output()?).spawn()
-        };
-        let child = { spawn }().map_err(|error| format!("member {id} does not start: {error}"))?;
-        self.processes[id] = Some(child);
+        let log = self.directory.join(format!("member-{id}.log"));
+        let process = Process::with_log(&mut command, &log).map_err(|error| error.to_string())?;
+        self.processes[id] = Some(process);
         Ok(())
     }
 
@@ -98,16 +90,8 @@ impl Members {
     /// because the kill would hide that crash.
     pub(crate) fn kill(&mut self, id: usize) -> Result<(), String> {
         self.check()?;
-        self.kill_unchecked(id);
+        self.processes[id] = None;
         Ok(())
-    }
-
-    /// Kills a member that may already have exited, and discards its exit status.
-    fn kill_unchecked(&mut self, id: usize) {
-        if let Some(mut child) = self.processes[id].take() {
-            let _ = child.kill();
-            let _ = child.wait();
-        }
     }
 
     /// Allows a member to exit, because its disk is about to fail. An earlier exit is an error.
@@ -126,7 +110,7 @@ impl Members {
             .as_ref()
             .filter(|_| cfg!(target_os = "linux"))
         else {
-            self.kill_unchecked(id);
+            self.processes[id] = None;
             return Ok(());
         };
         let id = child.id().to_string();
@@ -139,26 +123,24 @@ impl Members {
             self.allow_exit(*id)?;
             match self.disks.get(*id) {
                 Some(disk) => disk.cut_power()?,
-                None => self.kill_unchecked(*id),
+                None => self.processes[*id] = None,
             }
         }
         Ok(())
     }
 
-    /// Runs `kill -STOP` or `kill -CONT`. Does nothing on Windows, which has no such signals.
-    pub(crate) fn signal(&self, id: usize, signal: &str) -> Result<(), String> {
-        let Some(child) = self.processes[id].as_ref().filter(|_| cfg!(unix)) else {
-            return Ok(());
-        };
-        let id = child.id().to_string();
-        run("kill", &[signal, &id])
+    /// Sends `STOP` or `CONT`. Does nothing on Windows, which has no such signals.
+    pub(crate) fn signal(&self, id: usize, name: &str) {
+        if let Some(process) = self.processes[id].as_ref().filter(|_| cfg!(unix)) {
+            process.signal(name);
+        }
     }
 
     /// Heals all faults, and restarts the members that are down.
     pub(crate) fn heal(&mut self) -> Result<(), String> {
         self.network.heal()?;
         for id in std::mem::take(&mut self.failed) {
-            self.kill_unchecked(id);
+            self.processes[id] = None;
             if let Some(disk) = self.disks.get(id) {
                 disk.remount()?;
             }
@@ -167,7 +149,7 @@ impl Members {
             if self.processes[id].is_none() {
                 self.start(id)?;
             }
-            self.signal(id, "-CONT")?;
+            self.signal(id, "CONT");
         }
         Ok(())
     }
@@ -178,19 +160,11 @@ impl Members {
             let Some(child) = process.as_mut().filter(|_| !self.failed.contains(&id)) else {
                 continue;
             };
-            if let Ok(Some(status)) = child.try_wait() {
+            if let Some(status) = child.exit_status() {
                 return Err(format!("member {id} has ended by itself: {status}"));
             }
         }
         Ok(())
-    }
-}
-
-impl Drop for Members {
-    fn drop(&mut self) {
-        for id in 0..self.processes.len() {
-            self.kill_unchecked(id);
-        }
     }
 }
 
@@ -199,16 +173,5 @@ pub(crate) fn run(program: &str, arguments: &[&str]) -> Result<(), String> {
     match Command::new(program).args(arguments).output() {
         Ok(output) if output.status.success() => Ok(()),
         other => Err(format!("{program} {arguments:?} failed: {other:?}")),
-    }
-}
-
-/// Returns an address that stays free while its member is down: the port is below the ephemeral
-/// range, which outgoing connections use.
-fn free_address(random: &mut StdRng) -> String {
-    loop {
-        let address = format!("127.0.0.1:{}", random.random_range(10_000..30_000));
-        if TcpListener::bind(&address).is_ok() {
-            return address;
-        }
     }
 }

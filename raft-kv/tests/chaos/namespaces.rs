@@ -7,6 +7,8 @@
 use std::env;
 use std::process::Command;
 
+use harness::needs::skip_part;
+
 use crate::members::run;
 use crate::network::Link;
 
@@ -36,13 +38,18 @@ pub(crate) fn is_inside() -> bool {
 /// Runs a test in new namespaces, and returns whether it passed. Returns `None` if the caller must
 /// run the test itself.
 pub(crate) fn run_inside(test: &str) -> Option<bool> {
-    if is_inside() || env::var(MODE).is_ok_and(|mode| mode == "no") {
+    const PART: &str = "real partitions and power failures";
+    if is_inside() {
+        return None;
+    }
+    if env::var(MODE).is_ok_and(|mode| mode == "no") {
+        skip_part(PART, format!("{MODE} is `no`"));
         return None;
     }
     // In a container, even root may lack permission, so probe first.
     let probe = "ip netns add probe; ip netns exec probe ip link add type veth; ip rule";
     if run("unshare", &[&UNSHARE[..], &["sh", "-ec", probe]].concat()).is_err() {
-        println!("using relays, because network namespaces need Linux, root and iproute2");
+        skip_part(PART, "namespaces need Linux, root and iproute2");
         return None;
     }
     let status = Command::new("unshare")

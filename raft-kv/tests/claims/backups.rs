@@ -6,13 +6,13 @@ use std::fs;
 use std::process::Command;
 use std::time::UNIX_EPOCH;
 
+use harness::SmallDisk;
 use raft_kv_server::formats::ETCD_BACKUPS_SINCE_VERSION;
 use raft_kv_server::proto::etcdserverpb::maintenance_client::MaintenanceClient;
 use raft_kv_server::proto::etcdserverpb::{HashKvRequest, SnapshotRequest};
 
 use tonic::Code;
 
-use crate::small_disk::SmallDisk;
 use crate::space::fill;
 use crate::support::{Member, PROGRAM, Sandbox, output, until};
 

@@ -1,7 +1,6 @@
 //! What clients do to a member's ports, and what the member does not do to them.
 
 use std::fs;
-use std::io::Write;
 use std::os::unix::fs::PermissionsExt;
 use std::time::{Duration, Instant};
 
@@ -270,8 +269,7 @@ async fn the_authority_of_the_go_client_3_5_0_is_accepted_in_every_call() {
 #[tokio::test]
 async fn the_ipv4_wildcard_also_accepts_ipv6() {
     if std::net::TcpListener::bind("[::1]:0").is_err() {
-        _ = writeln!(std::io::stderr(), "skipped: this machine has no IPv6");
-        return;
+        return harness::needs::skip("this machine has no IPv6");
     }
     let sandbox = Sandbox::new();
     let mut member = sandbox.plain("a", "");

@@ -13,7 +13,6 @@ mod memory;
 mod monitoring;
 mod permissions;
 mod reference;
-mod small_disk;
 mod snapshots;
 mod space;
 mod starting;

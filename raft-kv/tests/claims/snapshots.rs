@@ -4,6 +4,7 @@ use std::fs;
 use std::process::Command;
 use std::time::Duration;
 
+use harness::SmallDisk;
 use raft_kv_server::proto::etcdserverpb::kv_client::KvClient;
 use raft_kv_server::proto::etcdserverpb::maintenance_client::MaintenanceClient;
 use raft_kv_server::proto::etcdserverpb::{
@@ -11,7 +12,6 @@ use raft_kv_server::proto::etcdserverpb::{
 };
 use tokio::time::timeout;
 
-use crate::small_disk::SmallDisk;
 use crate::support::{Member, PROGRAM, Sandbox, output, start_all, until};
 
 const MIB: u64 = 1 << 20;

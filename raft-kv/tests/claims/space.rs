@@ -2,6 +2,7 @@
 
 use std::fs;
 
+use harness::SmallDisk;
 use raft_kv_server::proto::etcdserverpb::alarm_request::AlarmAction;
 use raft_kv_server::proto::etcdserverpb::kv_client::KvClient;
 use raft_kv_server::proto::etcdserverpb::maintenance_client::MaintenanceClient;
@@ -11,7 +12,6 @@ use raft_kv_server::proto::etcdserverpb::{
 };
 use tonic::Code;
 
-use crate::small_disk::SmallDisk;
 use crate::support::{Member, Sandbox, put, start_all, until};
 
 const MIB: u64 = 1 << 20;

@@ -1,13 +1,12 @@
 //! Runs members as processes, for the tests and the measurements.
 
-use std::fs::{self, File};
+use std::fs;
 use std::io;
-use std::io::Write;
-use std::net::TcpListener;
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, ExitStatus, Stdio};
-use std::time::{Duration, Instant};
+use std::process::{Command, ExitStatus};
 
+use harness::{Ports, Process, TIMEOUT};
+pub(crate) use harness::{output, poll::until};
 use hyper_util::rt::TokioIo;
 use raft_kv::tls::{Connections, Credentials, Files, Port};
 use raft_kv_server::proto::etcdserverpb::kv_client::KvClient;
@@ -18,31 +17,6 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tonic::transport::{Channel, Endpoint};
 
 pub(crate) const PROGRAM: &str = env!("CARGO_BIN_EXE_raft-kv");
-
-/// How long a test waits for a condition.
-const TIMEOUT: Duration = Duration::from_secs(60);
-
-/// The program of the previous release, which `.ci/previous-release` builds. If `PREVIOUS_RELEASE`
-/// is unset, says that the test is skipped and returns `None`.
-pub(crate) fn previous_release() -> Option<PathBuf> {
-    let program = std::env::var_os("PREVIOUS_RELEASE").map(PathBuf::from);
-    if program.is_none() {
-        _ = writeln!(std::io::stderr(), "skipped: PREVIOUS_RELEASE is not set");
-    }
-    program
-}
-
-/// Waits until `check` returns a value.
-pub(crate) async fn until<T>(what: &str, mut check: impl AsyncFnMut() -> Option<T>) -> T {
-    let start = Instant::now();
-    loop {
-        if let Some(value) = check().await {
-            return value;
-        }
-        assert!(start.elapsed() < TIMEOUT, "timed out waiting for {what}");
-        tokio::time::sleep(Duration::from_millis(25)).await;
-    }
-}
 
 /// A temporary working directory, with a certificate authority in `certs`.
 pub(crate) struct Sandbox(TempDir);
@@ -76,21 +50,8 @@ impl Sandbox {
 
     /// Prepares a member without TLS. Its data is in `NAME.etcd`.
     pub(crate) fn plain(&self, name: &str, options: &str) -> Member {
-        // A restarted member needs the same ports, so pick a block of four outside the ephemeral
-        // range. The first port stays bound, which reserves the block against other tests.
-        let bind = |port: u16| TcpListener::bind(("127.0.0.1", port)).ok();
-        let mut blocks = std::iter::repeat_with(|| 24_000 + 4 * (getrandom::u32().unwrap() % 1500));
-        let reserved = blocks.find_map(|first| {
-            let first = u16::try_from(first).ok()?;
-            let guard = bind(first)?;
-            // Another program may be using one of the other three ports.
-            (1..=3).try_for_each(|next| bind(first + next).map(drop))?;
-            Some((
-                guard,
-                [1, 2, 3].map(|next| format!("127.0.0.1:{}", first + next)),
-            ))
-        });
-        let (guard, [client, peer, metrics]) = reserved.unwrap();
+        let mut ports = Ports::reserve();
+        let [client, peer, metrics] = [(); 3].map(|()| ports.next_address().unwrap());
         Member {
             program: PROGRAM.into(),
             options: format!(
@@ -103,7 +64,7 @@ impl Sandbox {
             metrics,
             environment: Vec::new(),
             process: None,
-            _guard: guard,
+            _ports: ports,
         }
     }
 
@@ -175,16 +136,6 @@ pub(crate) async fn start_all(members: &mut [Member; 3]) {
     }
 }
 
-/// Runs a command to completion, and returns its output or its error message.
-pub(crate) fn output(command: &mut Command) -> Result<String, String> {
-    let output = command.output().map_err(|error| error.to_string())?;
-    if output.status.success() {
-        Ok(String::from_utf8_lossy(&output.stdout).into_owned())
-    } else {
-        Err(String::from_utf8_lossy(&output.stderr).into_owned())
-    }
-}
-
 /// A member. Dropping it kills its process.
 pub(crate) struct Member {
     pub(crate) program: PathBuf,
@@ -195,8 +146,8 @@ pub(crate) struct Member {
     pub(crate) options: String,
     pub(crate) environment: Vec<(String, String)>,
     log: PathBuf,
-    process: Option<Child>,
-    _guard: TcpListener,
+    process: Option<Process>,
+    _ports: Ports,
 }
 
 impl Member {
@@ -206,16 +157,13 @@ impl Member {
     }
 
     pub(crate) fn spawn(&mut self) {
-        let log = File::options().create(true).append(true).open(&self.log);
         let mut command = Command::new(&self.program);
         command
             .current_dir(self.log.parent().unwrap())
             .args(self.options.split_whitespace())
             .env("ETCD_LISTEN_METRICS_URLS", &self.metrics)
-            .envs(self.environment.iter().cloned())
-            .stdout(Stdio::null())
-            .stderr(log.unwrap());
-        self.process = Some(command.spawn().unwrap());
+            .envs(self.environment.iter().cloned());
+        self.process = Some(Process::with_log(&mut command, &self.log).unwrap());
     }
 
     /// Starts the process, and waits until it is ready.
@@ -233,7 +181,7 @@ impl Member {
     }
 
     pub(crate) fn signal(&self, name: &str) {
-        output(Command::new("kill").args(["-s", name, &self.pid()])).unwrap();
+        harness::signal(self.pid(), name);
     }
 
     pub(crate) async fn stop(&mut self) {
@@ -244,7 +192,7 @@ impl Member {
 
     /// The exit status, if the process has ended.
     pub(crate) fn exit_status(&mut self) -> Option<ExitStatus> {
-        self.process.as_mut()?.try_wait().unwrap()
+        self.process.as_mut()?.exit_status()
     }
 
     /// Waits until the process ends by itself.
@@ -253,9 +201,7 @@ impl Member {
     }
 
     pub(crate) fn kill(&mut self) {
-        if let Some(mut process) = self.process.take() {
-            let _ = (process.kill(), process.wait());
-        }
+        self.process = None;
     }
 
     pub(crate) fn log(&self) -> String {

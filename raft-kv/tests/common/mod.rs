@@ -1,8 +1,6 @@
 //! The requests of an operator, for tests in which any of them may fail.
 #![allow(dead_code)] // Each test program uses a part.
 
-#[path = "../claims/small_disk.rs"]
-pub(crate) mod small_disk;
 #[path = "../claims/support.rs"]
 pub(crate) mod support;
 

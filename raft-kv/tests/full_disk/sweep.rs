@@ -54,7 +54,7 @@ fn number(trace: &str) -> Calls {
 pub(crate) fn sweep(options: &str, work: impl AsyncFn(&mut Trial) + Sync) -> Option<Calls> {
     let wrapper = WRAPPER
         .as_ref()
-        .inspect_err(|why| eprintln!("skipped: {why}"))
+        .inspect_err(|why| harness::needs::skip(why))
         .ok()?;
     let test = thread::current().name().unwrap_or_default().to_owned();
     let run = |fault: &str, files: Option<&[String]>| {

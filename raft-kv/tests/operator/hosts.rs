@@ -4,10 +4,10 @@ use std::cell::RefCell;
 use std::fs;
 use std::path::PathBuf;
 
+use harness::SmallDisk;
 use tokio::task::JoinHandle;
 
 use crate::common::Client;
-use crate::common::small_disk::SmallDisk;
 use crate::common::support::{Member, Sandbox, until};
 use crate::ledger::{Ledger, assert_nothing_lost};
 

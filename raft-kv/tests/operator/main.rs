@@ -42,7 +42,7 @@ fn number(variable: &str, default: u64) -> u64 {
 async fn no_action_of_an_operator_splits_or_stops_the_cluster_or_loses_a_write() {
     let previous = env::var_os("PREVIOUS_RELEASE").map(PathBuf::from);
     if previous.is_none() {
-        eprintln!("skipped: the upgrade, because PREVIOUS_RELEASE is not set");
+        harness::needs::skip_part("the upgrade", "PREVIOUS_RELEASE is not set");
     }
     let (start, duration) = (Instant::now(), number("DURATION", 0));
     for seed in number("SEED", 1).. {

@@ -15,7 +15,7 @@ use std::io::{self, Write};
 use std::path::PathBuf;
 use std::thread;
 
-/// Reports that the current test, or a part of it, cannot run. `reason` completes "because …".
+/// Reports that the current test cannot run. `reason` completes "because …".
 ///
 /// Call it on the test's own thread, which has the name of the test.
 ///
@@ -24,15 +24,28 @@ use std::thread;
 /// With `REQUIRE_ALL_CHECKS=1`.
 #[track_caller]
 pub fn skip(reason: impl Display) {
-    let thread = thread::current();
-    let test = thread.name().unwrap_or("a test");
+    report(&test_name(), reason);
+}
+
+/// Reports, as [`skip`] does, that the current test continues without `part`.
+#[track_caller]
+pub fn skip_part(part: &str, reason: impl Display) {
+    report(&format!("{part} in {}", test_name()), reason);
+}
+
+fn test_name() -> String {
+    thread::current().name().unwrap_or("a test").to_owned()
+}
+
+#[track_caller]
+fn report(check: &str, reason: impl Display) {
     assert!(
         env::var_os("REQUIRE_ALL_CHECKS").is_none_or(|value| value != "1"),
-        "REQUIRE_ALL_CHECKS is set, but {test} cannot run, because {reason}"
+        "REQUIRE_ALL_CHECKS is set, but {check} cannot run, because {reason}"
     );
     // `eprintln!` would be captured, and hidden when the test passes. A single write keeps the
     // lines of parallel tests apart.
-    _ = io::stderr().write_all(format!("skipped: {test}, because {reason}\n").as_bytes());
+    _ = io::stderr().write_all(format!("skipped: {check}, because {reason}\n").as_bytes());
 }
 
 /// Returns the path in the environment variable `name`. Calls [`skip`] if it is unset or empty.

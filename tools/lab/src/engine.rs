@@ -32,10 +32,11 @@ pub(crate) const CRATES: [&str; 2] = [ENGINE, NODE];
 
 /// The members of the copy: the engine, the library, the simulators, the playground, and the crates
 /// that they use.
-const MEMBERS: [&str; 7] = [
+const MEMBERS: [&str; 8] = [
     ENGINE,
     NODE,
     "tools/diagram",
+    "tools/harness",
     "tools/playground",
     "tools/sim",
     "tools/toolkit",

@@ -5,6 +5,7 @@ mod support;
 use std::io::Write as _;
 use std::process::{Command, Stdio};
 
+use harness::needs;
 use support::Player;
 
 /// A page shows 60 frames a second, so an answer must take less than 16 milliseconds.
@@ -14,8 +15,8 @@ const FRAME: f64 = 16.0;
 /// `PLAYGROUND_WASM`.
 #[test]
 fn a_hundred_sessions_give_the_same_bytes_in_the_module() {
-    let Ok(module) = std::env::var("PLAYGROUND_WASM") else {
-        eprintln!("skipped: PLAYGROUND_WASM does not name the module");
+    let (Some(module), Some(node)) = (needs::variable("PLAYGROUND_WASM"), needs::program("node"))
+    else {
         return;
     };
     let mut requests = Vec::new();
@@ -26,7 +27,7 @@ fn a_hundred_sessions_give_the_same_bytes_in_the_module() {
         requests.push(player.requests.join("\n"));
         answers.extend(player.answers);
     }
-    let mut node = Command::new("node")
+    let mut node = Command::new(node)
         .arg(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/module.mjs"))
         .arg(module)
         .stdin(Stdio::piped())

@@ -1,6 +1,6 @@
 //! Runs the program as a reader of the book would.
 
-crate::the_program_follows_the_common_rules!(env!("CARGO_BIN_EXE_ch01-single-node-cluster"));
+harness::the_program_follows_the_common_rules!(env!("CARGO_BIN_EXE_ch01-single-node-cluster"));
 
 #[test]
 fn the_seed_changes_the_story() {

@@ -1,9 +1,6 @@
 //! The tests of this chapter. They share one binary, because linking one per file would take
 //! longer than running the tests.
 
-#[path = "../../../01-single-node-cluster/tests/program/mod.rs"]
-mod program;
-
 mod proposals;
 mod story;
 mod subject;

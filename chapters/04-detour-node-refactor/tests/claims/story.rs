@@ -1,6 +1,6 @@
 //! Runs the program as a reader of the book would. The output must be the same as in chapter 2.
 
-crate::the_program_follows_the_common_rules!(env!("CARGO_BIN_EXE_ch04-detour-node-refactor"));
+harness::the_program_follows_the_common_rules!(env!("CARGO_BIN_EXE_ch04-detour-node-refactor"));
 
 fn printed(tell: ch01_single_node_cluster::cli::Story, seed: u64) -> String {
     let mut out = Vec::new();

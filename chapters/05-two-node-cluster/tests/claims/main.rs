@@ -1,8 +1,5 @@
 //! The tests of this chapter.
 
-#[path = "../../../01-single-node-cluster/tests/program/mod.rs"]
-mod program;
-
 mod joining;
 mod lost_messages;
 mod outcomes;

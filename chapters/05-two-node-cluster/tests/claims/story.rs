@@ -1,6 +1,6 @@
 //! Runs the program as a reader of the book would.
 
-crate::the_program_follows_the_common_rules!(env!("CARGO_BIN_EXE_ch05-two-node-cluster"));
+harness::the_program_follows_the_common_rules!(env!("CARGO_BIN_EXE_ch05-two-node-cluster"));
 
 /// The seed determines only the election timeout, which the program does not print. The timing of
 /// the threads must not change the output either.

@@ -3,9 +3,6 @@
 //! Nearly all of them depend on message order, so the tests deliver messages by hand and are
 //! deterministic. Only the tests in `threads` and `story` run nodes in threads.
 
-#[path = "../../../01-single-node-cluster/tests/program/mod.rs"]
-mod program;
-
 mod bare;
 mod compaction;
 mod damaged;

@@ -2,7 +2,7 @@
 
 use std::process::Command;
 
-crate::the_program_follows_the_common_rules!(env!("CARGO_BIN_EXE_ch06-two-node-snapshot"));
+harness::the_program_follows_the_common_rules!(env!("CARGO_BIN_EXE_ch06-two-node-snapshot"));
 
 /// The seed decides when node 1 starts its election, and the story begins after that.
 #[test]

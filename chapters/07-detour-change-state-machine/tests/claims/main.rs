@@ -1,8 +1,5 @@
 //! The claims of chapter 7, with one file per topic.
 
-#[path = "../../../01-single-node-cluster/tests/program/mod.rs"]
-mod program;
-
 mod pace;
 mod pipeline;
 mod property;

@@ -2,7 +2,7 @@
 
 use std::process::Command;
 
-crate::the_program_follows_the_common_rules!(env!(
+harness::the_program_follows_the_common_rules!(env!(
     "CARGO_BIN_EXE_ch07-detour-change-state-machine"
 ));
 

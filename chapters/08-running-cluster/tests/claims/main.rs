@@ -1,9 +1,6 @@
 //! The claims of chapter 8, with one file per topic. They share one binary, because linking one per
 //! file would take longer than running the tests.
 
-#[path = "../../../01-single-node-cluster/tests/program/mod.rs"]
-mod program;
-
 mod broken;
 mod safety;
 mod seeds;

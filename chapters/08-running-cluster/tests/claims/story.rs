@@ -8,7 +8,7 @@ use ch08_running_cluster::story::{Detail, tell};
 
 const PROGRAM: &str = env!("CARGO_BIN_EXE_ch08-running-cluster");
 
-crate::the_program_follows_the_common_rules!(PROGRAM);
+harness::the_program_follows_the_common_rules!(PROGRAM);
 
 fn run(args: &[&str]) -> Output {
     Command::new(PROGRAM)

@@ -3,9 +3,6 @@
 //! Tests that depend on event order run without threads. Some of the threaded tests use a disk that
 //! the test can block. No test sleeps for a fixed time.
 
-#[path = "../../../01-single-node-cluster/tests/program/mod.rs"]
-mod program;
-
 mod apply_order;
 mod changes;
 mod command_line;

@@ -52,7 +52,7 @@ fn the_others_continue_when_the_leader_is_killed() {
     third.until_sum(14);
     let killed = first.status()["leader"].clone();
     assert_eq!(killed, json!(1), "node 1 is still the leader");
-    first.child.kill().expect("node 1 is running");
+    first.process.kill().expect("node 1 is running");
     for node in [&mut second, &mut third] {
         node.until("there is another leader", |status| {
             status["leader"].is_u64() && status["leader"] != killed
@@ -97,7 +97,7 @@ fn a_node_continues_after_the_end_of_its_input_unless_told_otherwise() {
     service.end_input();
     let (mut other, _) = listening(&["--id", "2", "--join", &format!("1={address}")]);
     other.until_sum(6);
-    assert!(service.is_running());
+    assert!(service.process.exit_status().is_none());
 
     let (code, output, _) = run(
         program(&["--bootstrap", "--id", "1", "--quit-at-end"]),
@@ -110,18 +110,18 @@ fn a_node_continues_after_the_end_of_its_input_unless_told_otherwise() {
 #[cfg(unix)]
 #[test]
 fn ctrl_c_and_sigterm_always_end_a_node_within_a_second() {
-    for signal in ["-INT", "-TERM"] {
+    for signal in ["INT", "TERM"] {
         let (mut alone, address) = listening(&["--bootstrap", "--id", "1"]);
         let (mut member, _) = listening(&["--id", "2", "--join", &format!("1={address}")]);
         member.until_sum(6);
-        member.child.kill().expect("node 2 is running");
+        member.process.kill().expect("node 2 is running");
         // One of two nodes is not a majority, so this proposal waits.
         alone.type_line("p 1");
         // This node waits for a member that does not exist.
         let (mut joining, _) = listening(&["--id", "3", "--join", "1=127.0.0.1:1"]);
         joining.type_line("p 1");
         for node in [&mut alone, &mut joining] {
-            node.signal(signal);
+            node.process.signal(signal);
             let (status, took) = node.ended();
             let limit = a_second(program(&["--help"]));
             assert!(took < limit, "{signal}: took {took:?}, limit {limit:?}");

@@ -11,13 +11,9 @@ use ch10_separate_processes::request::NodeStatus;
 use ch10_separate_processes::server::{Server, Settings, Startup};
 use ch10_separate_processes::wire::frame::Proposal;
 use raft_kernel::{MemoryStorage, NodeId, Role};
-use tokio::time::{Instant, sleep};
 
 use super::network::Network;
 use super::process::DEADLINE;
-
-/// The polling interval.
-const LOOK: Duration = Duration::from_millis(5);
 
 /// A shorter tick than the default.
 pub(crate) const TICK: Duration = Duration::from_millis(30);
@@ -166,15 +162,11 @@ impl Cluster {
         what: &str,
         mut holds: impl FnMut(&BTreeMap<NodeId, NodeStatus>) -> bool,
     ) -> BTreeMap<NodeId, NodeStatus> {
-        let deadline = Instant::now() + DEADLINE;
-        loop {
-            let states = self.states().await;
-            if holds(&states) {
-                return states;
-            }
-            assert!(Instant::now() < deadline, "{what}: timed out: {states:#?}");
-            sleep(LOOK).await;
-        }
+        harness::poll::eventually(async || match self.states().await {
+            states if holds(&states) => Ok(states),
+            states => Err(format!("{what}: {states:#?}")),
+        })
+        .await
     }
 
     pub(crate) async fn all_reach(&self, sum: u128) {

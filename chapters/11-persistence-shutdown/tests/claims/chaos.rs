@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::process::ChildStdin;
 use std::sync::Arc;
-use std::sync::mpsc::{Receiver, channel};
+use std::sync::mpsc::Receiver;
 use std::thread::{self, JoinHandle, ScopedJoinHandle};
 
 use crate::support::Site;
@@ -60,8 +60,7 @@ impl Chaos {
     /// Starts a client for a node.
     fn employ(&mut self, id: u64, mut node: Node) {
         self.clients.employ(id);
-        let input = node.input.take().expect("the node has its input");
-        let lines = std::mem::replace(&mut node.lines, channel().1);
+        let (input, lines) = node.detach();
         let clients = Arc::clone(&self.clients);
         let client = thread::spawn(move || clients.work(id, input, lines));
         self.nodes.insert(id, (node, client));
@@ -73,7 +72,7 @@ impl Chaos {
         if self.clients.wait_for_applied(count) {
             return;
         }
-        for (id, (node, _)) in &self.nodes {
+        for (id, (node, _)) in &mut self.nodes {
             self.logs.entry(*id).or_default().push_str(&node.log());
         }
         let logs = self.logs.values().map(String::as_str);
@@ -119,7 +118,7 @@ impl Chaos {
         }
         for (id, (mut node, client)) in std::mem::take(&mut self.nodes) {
             let (input, lines) = client.join().expect("the client does not panic");
-            (node.input, node.lines) = (Some(input), lines);
+            node.attach(input, lines);
             nodes.insert(id, node);
         }
         // This is the last proposal, so it is applied after all pending ones.

@@ -107,7 +107,7 @@ fn two_processes_cannot_use_the_same_directory() {
         "error: the data directory {} is in use by process {}; each node needs a directory of \
          its own\n",
         directory.display(),
-        first.child.id()
+        first.process.id()
     );
     assert_eq!(errors, expected);
 }

@@ -155,7 +155,10 @@ fn the_leader_detects_a_node_with_an_old_copy_of_its_file() {
     fs::write(site.file(3), copy).expect("the file is writable");
     let mut third = site.again(3);
     third.until_logged("its storage has lost entries that it acknowledged. Continuing is unsafe");
-    assert!(third.is_running(), "a peer's message must not stop a node");
+    assert!(
+        third.process.exit_status().is_none(),
+        "a peer's message must not stop a node"
+    );
 }
 
 /// Starts a node with this file, and returns its exit code and stderr.

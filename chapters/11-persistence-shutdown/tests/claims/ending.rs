@@ -12,7 +12,7 @@ use serde_json::json;
 
 /// Sends a signal, and waits for the node to exit.
 fn end_with_signal(node: &mut Node, signal: &str, code: i32) {
-    node.signal(signal);
+    node.process.signal(signal);
     let (status, took) = node.ended();
     assert_eq!(status.code(), Some(code), "{signal}: {}", node.log());
     let limit = a_second(program(None, &["--help"]));
@@ -22,7 +22,7 @@ fn end_with_signal(node: &mut Node, signal: &str, code: i32) {
 /// Runs a test once per signal, in parallel.
 fn with_each_signal(claim: impl Fn(&str) + Sync) {
     thread::scope(|scope| {
-        for signal in ["-INT", "-TERM"] {
+        for signal in ["INT", "TERM"] {
             scope.spawn(|| claim(signal));
         }
     });

@@ -111,11 +111,11 @@ fn a_removed_node_that_returns_is_told_that_the_removal_is_final() {
 fn a_removed_node_that_is_still_running_is_told_too() {
     let site = Site::new();
     let [mut first, mut second, mut third] = site.three(&[]);
-    third.signal("-STOP");
+    third.process.signal("STOP");
     // Force the removal, because the node may have answered just before the signal.
     first.type_line("remove 3 anyway");
     first.rest_of_line("removed node 3; members 1 2");
-    third.signal("-CONT");
+    third.process.signal("CONT");
     let (status, _) = third.ended();
     assert_eq!(status.code(), Some(1));
     assert!(third.log().contains("that is final"), "{}", third.log());

@@ -1,7 +1,8 @@
 //! Nodes that restart at a different address.
 
+use crate::support::Site;
 use crate::support::process::{Node, run};
-use crate::support::{Site, free_address};
+use harness::free_address;
 use serde_json::json;
 
 #[test]

@@ -1,7 +1,9 @@
 //! Nodes with `--join` that already belong to another cluster.
 
+use harness::free_address;
+
+use crate::support::Site;
 use crate::support::process::Node;
-use crate::support::{Site, free_address};
 
 /// Bootstraps node 2 as a separate cluster, as a user might by mistake, and stops it.
 fn founded_by_mistake(site: &Site) {

@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::SeqCst};
 use std::thread;
 
+use harness::poll::blocking::eventually;
 use raft_kernel::{Config, Message, MessageBody, RawNode};
 use tempfile::TempDir;
 
@@ -12,7 +13,7 @@ use crate::SMALL;
 use crate::small::client::{self, Outcome};
 use crate::small::disk::Disk;
 use crate::small::protocol::{Member, Request};
-use crate::support::{Node, any_address, eventually};
+use crate::support::{Node, any_address};
 
 /// The directories of a cluster's nodes.
 pub(crate) struct Data(TempDir);
@@ -91,7 +92,7 @@ fn no_acknowledged_number_is_lost_when_nodes_are_killed() {
                     }
                 });
             }
-            eventually(|| is_busy.load(SeqCst).then_some(()).ok_or("no answer".into()));
+            eventually(|| is_busy.load(SeqCst).then_some(()).ok_or("no answer"));
             nodes.drain(victims.clone());
             for place in victims {
                 nodes.insert(place, data.restart(place + 1));

@@ -11,12 +11,10 @@ pub(crate) mod process;
 
 pub(crate) mod clients;
 
-use std::net::TcpListener;
-use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::process::Command;
-use std::sync::{LazyLock, Mutex};
 
+use harness::free_address;
 use process::Node;
 use tempfile::TempDir;
 
@@ -129,30 +127,7 @@ fn is_listening(node: &mut Node) -> bool {
         }
     }
     let (status, _) = node.ended();
-    if !node.log().contains("cannot listen on") {
-        node.fail(&format!("it ended with {status}"));
-    }
+    let is_in_use = node.log().contains("cannot listen on");
+    assert!(is_in_use, "it ended with {status}");
     false
-}
-
-/// Returns an unused address, a different one on each call. The ports are below the ephemeral
-/// range, so a restarted node can bind its address again.
-pub(crate) fn free_address() -> String {
-    static OURS: LazyLock<(TcpListener, Mutex<Range<u16>>)> = LazyLock::new(|| {
-        // Several test binaries may run at once. Each reserves a block of ports by listening on the
-        // block's first port.
-        let mut blocks = (10_000..32_000).step_by(500);
-        let ours = blocks.find_map(|first| {
-            let guard = listen(first)?;
-            Some((guard, Mutex::new(first + 1..first + 500)))
-        });
-        ours.expect("a block of ports that no other test program has")
-    });
-    let mut ports = OURS.1.lock().expect("the lock is not poisoned");
-    let port = ports.find(|port| listen(*port).is_some());
-    format!("127.0.0.1:{}", port.expect("the block has a free port"))
-}
-
-fn listen(port: u16) -> Option<TcpListener> {
-    TcpListener::bind(("127.0.0.1", port)).ok()
 }

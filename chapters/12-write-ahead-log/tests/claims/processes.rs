@@ -32,7 +32,9 @@ fn all_nodes_can_be_killed_at_once() {
         for node in &mut nodes {
             add(node, 1);
         }
-        nodes.iter_mut().for_each(Node::kill);
+        for node in &mut nodes {
+            node.kill();
+        }
         nodes = [1, 2, 3].map(|id| site.start(id, &[]));
         for node in &mut nodes {
             node.joined();

@@ -57,7 +57,7 @@ pub(crate) fn add(node: &mut Node, number: u64) -> u128 {
     let answer = node.propose(number);
     match answer.strip_prefix("applied, the sum is ") {
         Some(sum) => sum.parse().expect("a number"),
-        None => node.fail(&answer),
+        None => panic!("{answer}"),
     }
 }
 

@@ -1,6 +1,7 @@
 //! The program, as an operator uses it.
 
 use std::fs;
+use std::net::UdpSocket;
 use std::process::Command;
 
 use harness::poll::eventually;

@@ -21,7 +21,7 @@ use tonic::service::interceptor::InterceptedService;
 use tonic::transport::Channel;
 use tonic::{Code, Request, Status};
 
-use crate::support::{Api, alone_then, is_own_server, refused};
+use crate::support::{Api, alone_then, is_own_server, not_applicable, refused};
 
 const DENIED: &str = "etcdserver: permission denied";
 
@@ -602,10 +602,9 @@ fn only_the_root_role_manages_users_and_copies_the_store() {
 fn each_change_of_users_and_roles_makes_an_auth_revision() {
     alone(async |api| {
         if api.is_etcd_3_4().await {
-            // `AuthStatus` was new in etcd 3.5.
             let status = api.auth().auth_status(AuthStatusRequest {}).await;
             assert_eq!(status.unwrap_err().code(), Code::Unimplemented);
-            return;
+            return not_applicable("etcd 3.4 has no `AuthStatus`");
         }
         let mut auth = api.auth();
         let status = async || {
@@ -651,8 +650,7 @@ fn a_user_without_a_password_cannot_log_in() {
 fn a_change_without_a_plain_password_does_not_let_the_empty_one_in() {
     alone(async |api| {
         if api.is_etcd_3_4().await {
-            // `hashedPassword` was new in etcd 3.5.
-            return;
+            return not_applicable("etcd 3.4 has no `hashedPassword`");
         }
         let (root, _) = enable(&api).await;
         let change = |hashed: &str| AuthUserChangePasswordRequest {

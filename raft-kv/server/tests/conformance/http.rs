@@ -11,7 +11,7 @@ use raft_kv_server::proto::health::health_client::HealthClient;
 use tokio::net::TcpStream;
 use tonic::Code;
 
-use crate::support::{endpoint, refused, shared};
+use crate::support::{endpoint, not_applicable, refused, shared};
 
 async fn ask(request: request::Builder, body: &'static str) -> (u16, String) {
     let endpoint = endpoint();
@@ -30,7 +30,7 @@ async fn ask(request: request::Builder, body: &'static str) -> (u16, String) {
 fn checks_can_be_selected_excluded_and_listed() {
     shared(async |api| {
         if api.is_etcd_3_4().await {
-            return eprintln!("skipped: etcd 3.4 has no /readyz");
+            return not_applicable("etcd 3.4 has no /readyz");
         }
         let get = async |path| ask(Request::get(path), "").await;
         for (path, text) in [

@@ -6,7 +6,7 @@ use tonic::client::Grpc;
 use tonic::{Code, Request, Status, Streaming};
 use tonic_prost::ProstCodec;
 
-use crate::support::{Api, is_own_server, shared};
+use crate::support::{Api, is_own_server, not_applicable, shared};
 
 async fn open(api: &Api, request: RangeRequest) -> Result<Streaming<RangeStreamResponse>, Status> {
     let mut client = Grpc::new(api.channel.clone()).max_decoding_message_size(usize::MAX);
@@ -32,7 +32,7 @@ async fn merge(mut answers: Streaming<RangeStreamResponse>) -> (RangeResponse, u
 fn the_messages_add_up_to_the_answer_of_range() {
     shared(async |api| {
         if !is_own_server() && api.version().await < [3, 7, 0] {
-            return eprintln!("skipped: RangeStream needs etcd 3.7");
+            return not_applicable("RangeStream needs etcd 3.7");
         }
         let (value, mut revisions) = ("x".repeat(300_000), Vec::new());
         for number in 0..24 {

@@ -5,7 +5,7 @@ use raft_kv_server::proto::etcdserverpb::range_request::{SortOrder, SortTarget};
 use raft_kv_server::proto::etcdserverpb::{DeleteRangeRequest, RangeRequest};
 use tonic::Code;
 
-use crate::support::{Api, alone, is_own_server, refused, revision, shared};
+use crate::support::{Api, alone, is_own_server, not_applicable, refused, revision, shared};
 
 #[test]
 fn a_key_has_its_revisions_version_value_and_lease() {
@@ -188,9 +188,9 @@ fn a_range_is_sorted_before_it_is_cut_to_the_limit() {
 
 #[test]
 fn an_unknown_order_or_target_is_refused() {
-    // etcd 3.5 crashes on an unknown target. From 3.6 on, it refuses the request with this error.
+    // From 3.6 on, etcd refuses the request with this error.
     if !is_own_server() {
-        return;
+        return not_applicable("etcd 3.5 crashes on an unknown target");
     }
     shared(async |api| {
         for (sort_order, sort_target) in [(3, 0), (0, 5), (-1, 0), (1, -1)] {

@@ -1,6 +1,7 @@
 //! Connects the tests to the server, and keeps them out of each other's way.
 
 use std::fmt::Debug;
+use std::io::Write;
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::{LazyLock, PoisonError, RwLock};
@@ -86,6 +87,19 @@ pub(crate) fn endpoint() -> String {
 /// those of etcd 3.5.
 pub(crate) fn is_own_server() -> bool {
     std::env::var_os("ETCD_ENDPOINT").is_none()
+}
+
+/// Says that the current test does not apply to the etcd in `ETCD_ENDPOINT`. Unlike a missing
+/// prerequisite, this is never an error: etcd's versions differ. Every test applies to our server.
+pub(crate) fn not_applicable(reason: &str) {
+    assert!(!is_own_server(), "our server is taken for an old etcd");
+    let thread = std::thread::current();
+    let test = thread.name().unwrap_or_default();
+    // `eprintln!` would be captured, and hidden when the test passes.
+    _ = writeln!(
+        std::io::stderr(),
+        "not applicable: {test}, because {reason}"
+    );
 }
 
 /// The clients of one test, with a prefix for its keys.

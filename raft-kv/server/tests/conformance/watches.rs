@@ -16,7 +16,7 @@ use tokio_stream::wrappers::ReceiverStream;
 use tonic::Streaming;
 use tonic::transport::Channel;
 
-use crate::support::{Api, TIMEOUT, alone, is_own_server, revision, shared};
+use crate::support::{Api, TIMEOUT, alone, is_own_server, not_applicable, revision, shared};
 
 /// A stream of watches.
 struct Watches {
@@ -278,9 +278,8 @@ fn a_watch_that_cannot_be_created_is_canceled_with_the_reason() {
 
 #[test]
 fn a_watch_from_a_negative_revision_is_canceled() {
-    // etcd 3.5.30 also cancels the watch, but 3.5.16 creates it.
     if !is_own_server() {
-        return;
+        return not_applicable("etcd 3.5.16 creates the watch, although 3.5.30 cancels it");
     }
     shared(async |api| {
         let start_revision = -1;

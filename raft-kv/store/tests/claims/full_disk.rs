@@ -1,14 +1,10 @@
 //! The store on a real file system that has no space left.
 
-#[allow(dead_code)]
-#[path = "../../../tests/claims/small_disk.rs"]
-mod small_disk;
-
 use std::io::ErrorKind;
 
+use harness::SmallDisk;
 use raft_kv_store::Store;
 
-use self::small_disk::SmallDisk;
 use crate::space::{compact, delete_all, hash, image, put, size};
 
 #[test]

@@ -1,9 +1,9 @@
 //! Moves data from a real etcd to this store and back.
 
-use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use harness::needs;
 use raft_kv_server::proto::etcdserverpb::kv_client::KvClient;
 use raft_kv_server::proto::etcdserverpb::request_op::Request;
 use raft_kv_server::proto::etcdserverpb::{RequestOp, TxnRequest};
@@ -20,12 +20,12 @@ struct Etcd {
 
 impl Etcd {
     /// Uses `program` and the tools beside it, or says that the test is skipped.
-    fn at(program: Option<&Path>, name: &str) -> Option<Etcd> {
-        let programs = program.and_then(Path::parent);
-        let Some(programs) = programs.filter(|it| it.join("etcdctl").exists()) else {
-            _ = writeln!(io::stderr(), "skipped: no {name} with an etcdctl beside it");
+    fn at(program: &Path) -> Option<Etcd> {
+        let programs = program.parent().expect("a program is in a directory");
+        if !programs.join("etcdctl").exists() {
+            needs::skip(format!("there is no etcdctl beside {}", program.display()));
             return None;
-        };
+        }
         Some(Etcd {
             programs: programs.to_owned(),
             sandbox: Sandbox::new(),
@@ -216,17 +216,14 @@ impl Etcd {
 
 #[tokio::test]
 async fn data_moves_from_a_recent_etcd_and_back() {
-    let program = std::env::var_os("RECENT_ETCD").map(PathBuf::from);
-    if let Some(etcd) = Etcd::at(program.as_deref(), "RECENT_ETCD") {
+    if let Some(etcd) = needs::variable("RECENT_ETCD").and_then(|it| Etcd::at(&it)) {
         etcd.round_trip().await;
     }
 }
 
 #[tokio::test]
 async fn data_moves_from_the_installed_etcd_and_back() {
-    let path = std::env::var_os("PATH").unwrap_or_default();
-    let mut programs = std::env::split_paths(&path).map(|directory| directory.join("etcd"));
-    if let Some(etcd) = Etcd::at(programs.find(|it| it.exists()).as_deref(), "installed etcd") {
+    if let Some(etcd) = needs::program("etcd").and_then(|it| Etcd::at(&it)) {
         etcd.round_trip().await;
     }
 }

@@ -4,8 +4,6 @@
 mod calls;
 mod table;
 
-use std::io::Write;
-
 use raft_kv_server::proto::authpb::Permission;
 use raft_kv_server::proto::authpb::permission::Type;
 use raft_kv_server::proto::etcdserverpb::{
@@ -20,16 +18,13 @@ use tonic::Code;
 use self::calls::{Answer, methods, through_gateway, through_grpc};
 use self::table::{CALLERS, LEASE_A, LEASE_B, Row, UNUSED_LEASE, rows};
 use crate::auth::{Token, alone, grant, grant_role, log_in, user};
-use crate::support::{Api, TIMEOUT, is_own_server, revision};
+use crate::support::{Api, TIMEOUT, is_own_server, not_applicable, revision};
 
 /// Whether the server has the checks that etcd added in 3.5.30 and before.
 async fn is_recent(api: &Api) -> bool {
     let is_recent = api.version().await >= [3, 5, 30];
     if !is_recent {
-        _ = writeln!(
-            std::io::stderr(),
-            "skipped: this test needs etcd 3.5.30 or later"
-        );
+        not_applicable("etcd has these checks from 3.5.30 on");
     }
     is_recent
 }
@@ -242,7 +237,7 @@ fn each_renewal_on_a_stream_is_checked() {
 fn a_permission_needs_a_key_and_a_range_that_is_not_empty() {
     crate::support::shared(async |api| {
         if api.is_etcd_3_4().await {
-            return eprintln!("skipped: etcd 3.4 may store such permissions");
+            return not_applicable("etcd 3.4 may store such permissions");
         }
         for (key, end) in [("", ""), ("", "a"), ("b", "a"), ("a", "a")] {
             let perm = Some(Permission {
