@@ -72,7 +72,12 @@ impl Bench {
     pub(crate) fn compile(&self, answers: &[(&Task, String)]) -> Result<Compiled, Failure> {
         self.fill_in(answers)?;
         let tasks: Vec<_> = answers.iter().map(|(task, _)| *task).collect();
-        compile::compile(self.place(&self.copy(), &self.folder.join(TARGET)), &tasks)
+        let (copy, target) = (self.copy(), self.folder.join(TARGET));
+        let place = Place {
+            selects_all_packages: true,
+            ..self.place(&copy, &target)
+        };
+        compile::compile(place, &tasks)
     }
 
     /// Writes these answers into the copy, and compiles the tests of the tasks in `wanted`. Some
@@ -118,6 +123,7 @@ impl Bench {
         Place {
             root: &self.root,
             copy: Some((copy, target)),
+            selects_all_packages: false,
         }
     }
 }

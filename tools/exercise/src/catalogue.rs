@@ -10,6 +10,7 @@ use std::path::{Path, PathBuf};
 
 use serde::Deserialize;
 
+use crate::edit::Replacement;
 use crate::failure::Failure;
 use crate::text;
 
@@ -77,7 +78,7 @@ pub(crate) struct Claim {
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct Wrong {
-    /// The `NAME` in `wrong/NAME.rs`, the file that contains this answer.
+    /// Identifies the answer within its task.
     pub(crate) name: String,
     /// The misconception behind it.
     pub(crate) misconception: String,
@@ -85,6 +86,9 @@ pub(crate) struct Wrong {
     pub(crate) fails: String,
     /// A part of the message that the failing test must print.
     pub(crate) answer: String,
+    /// The edit that turns the solution into this answer. Without one, the answer is the file
+    /// `wrong/NAME.rs` in the task's folder.
+    pub(crate) replace: Option<Vec<Replacement>>,
 }
 
 /// The fields of a `task.toml`.
@@ -170,13 +174,20 @@ impl Task {
         self.task_folder().join("solution.rs")
     }
 
+    /// The file of a wrong answer that is not an edit of the solution.
     pub(crate) fn wrong(&self, wrong: &Wrong) -> PathBuf {
         self.task_folder()
             .join("wrong")
             .join(format!("{}.rs", wrong.name))
     }
 
-    fn task_folder(&self) -> PathBuf {
+    /// The file with the typical mistakes and the harmless edits of a stage.
+    pub(crate) fn mistakes(&self) -> PathBuf {
+        let file = format!("grader/mistakes/{}.toml", self.about.number);
+        self.folder.join(file)
+    }
+
+    pub(crate) fn task_folder(&self) -> PathBuf {
         if self.is_stage() {
             return stage_folder(self.about.number);
         }

@@ -114,6 +114,7 @@ impl Workspace {
             let place = Place {
                 root: &self.root,
                 copy: None,
+                selects_all_packages: false,
             };
             let compiled = compile::compile(place, &begun)?;
             if !compiled.is_success {

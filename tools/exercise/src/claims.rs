@@ -42,8 +42,13 @@ pub(crate) type Tried<'a> = (&'a Claim, Outcome);
 
 /// Tests the claims of a task. Stops at the first timeout, because a student is waiting.
 pub(crate) fn try_all<'a>(task: &'a Task, program: &Path) -> Result<Vec<Tried<'a>>, Failure> {
+    try_each(&task.about.claims, program)
+}
+
+/// Tests these claims in order, up to the first timeout.
+pub(crate) fn try_each<'a>(claims: &'a [Claim], program: &Path) -> Result<Vec<Tried<'a>>, Failure> {
     let mut tried: Vec<Tried<'a>> = Vec::new();
-    for claim in &task.about.claims {
+    for claim in claims {
         let outcome = match tried.last() {
             Some((_, Outcome::TooLong | Outcome::NotTried)) => Outcome::NotTried,
             _ => try_one(claim, program)?,

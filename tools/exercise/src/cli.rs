@@ -16,6 +16,7 @@ use crate::grade::{self, GradeOptions};
 use crate::offline;
 use crate::process;
 use crate::root::find_root;
+use crate::sample::{self, Scope};
 use crate::say;
 use crate::verify;
 
@@ -62,6 +63,11 @@ options of check and watch for the course:
   --file FILE      checks this engine instead of yours
   --trace          prints only the run, in the format of the book's diagrams
 
+options of verify:
+  --sample SEED    runs only a sample of each kind of check; any text can be the SEED
+  --since COMMIT   with --sample: also runs all checks of the tasks and stages whose files
+                   differ from COMMIT; if there are many, it takes some and lists the rest
+
 Exit code: 0 if everything that was checked is right, 1 if not, 2 if the command line is wrong.";
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -85,6 +91,7 @@ struct Options {
     out: Option<PathBuf>,
     root: Option<PathBuf>,
     course: course::Options,
+    sample: sample::Options,
 }
 
 /// The default time limit for a task when grading. The slowest solution takes a fraction of a
@@ -154,10 +161,12 @@ fn run(command: Command, options: &Options) -> Result<(), Failure> {
                 tasks.extend(workspace.chapters.iter().flat_map(|chapter| &chapter.tasks));
                 tasks.extend(&workspace.course);
             }
-            let (stages, tasks): (Vec<_>, Vec<_>) = tasks.iter().partition(|it| it.is_stage());
-            let tasks_hold = tasks.is_empty() || verify::verify(&workspace, &tasks)?;
-            let stages_hold = stages.is_empty() || course::verify(&workspace, &stages)?;
-            verdict(tasks_hold && stages_hold)
+            let scope = Scope::new(&root, &tasks, &options.sample)?;
+            let holds = verify_all(&workspace, &tasks, &scope);
+            if let (Scope::Sample(sample), Ok(false) | Err(Failure::Failed(_))) = (&scope, &holds) {
+                say!("\nTo repeat this run: {}", sample.command(&selectors));
+            }
+            verdict(holds?)
         }
         Command::Grade(submissions, selectors) => {
             let grade_options = GradeOptions {
@@ -174,6 +183,14 @@ fn run(command: Command, options: &Options) -> Result<(), Failure> {
         }
         Command::Offline(folder) => offline::offline(&workspace, &folder),
     }
+}
+
+/// Tests tasks and stages. Returns whether there are no problems.
+fn verify_all(workspace: &Workspace, tasks: &[&Task], scope: &Scope) -> Result<bool, Failure> {
+    let (stages, tasks): (Vec<_>, Vec<_>) = tasks.iter().partition(|it| it.is_stage());
+    let tasks_hold = tasks.is_empty() || verify::verify(workspace, &tasks, scope)?;
+    let stages_hold = stages.is_empty() || course::verify(workspace, &stages, scope)?;
+    Ok(tasks_hold && stages_hold)
 }
 
 fn verdict(holds: bool) -> Result<(), Failure> {
@@ -222,6 +239,8 @@ fn read(mut parser: lexopt::Parser) -> Result<(Command, Options), lexopt::Error>
             Arg::Long("file") => options.course.file = Some(parser.value()?.into()),
             Arg::Long("full") => options.course.is_full = true,
             Arg::Long("trace") => options.course.is_trace = true,
+            Arg::Long("sample") => options.sample.seed = Some(parser.value()?.string()?),
+            Arg::Long("since") => options.sample.since = Some(parser.value()?.string()?),
             Arg::Value(word) => words.push(word),
             _ => return Err(arg.unexpected()),
         }
@@ -234,6 +253,12 @@ fn read(mut parser: lexopt::Parser) -> Result<(Command, Options), lexopt::Error>
     let is_for_grading = options.limit.is_some() || options.out.is_some();
     if is_for_grading && !matches!(command, Command::Grade(..)) {
         return Err("--limit and --out work only with grade".into());
+    }
+    if options.sample != sample::Options::default() && !matches!(command, Command::Verify(_)) {
+        return Err("--sample and --since work only with verify".into());
+    }
+    if options.sample.since.is_some() && options.sample.seed.is_none() {
+        return Err("--since needs --sample".into());
     }
     let mut unused = options.course.clone();
     unused.validate()?;
@@ -334,6 +359,8 @@ mod tests {
             ("check raft.1 --full", "needs --seed or --scenario"),
             ("check raft.1 --seed 5 --seeds 9", "only one of"),
             ("check raft.1 --seeds 0", "from 1 to"),
+            ("check 01 --sample a", "only with verify"),
+            ("verify --since HEAD", "needs --sample"),
             ("--fast", "--fast"),
         ] {
             let error = parsed(line).unwrap_err();

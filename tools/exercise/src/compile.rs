@@ -26,6 +26,9 @@ pub(crate) struct Place<'a> {
     pub(crate) root: &'a Path,
     /// A separate workspace to compile instead of the repository, and its target folder.
     pub(crate) copy: Option<(&'a Path, &'a Path)>,
+    /// Whether cargo selects all packages of the workspace, or only those of the tasks. The features
+    /// of dependencies follow from the selection, so a changing selection compiles them again.
+    pub(crate) selects_all_packages: bool,
 }
 
 /// Who reads the compiler's messages.
@@ -122,11 +125,15 @@ pub(crate) fn attempt(
             .arg(workspace.join("Cargo.toml"));
         command.arg("--target-dir").arg(target);
     }
-    let mut packages: Vec<_> = tasks.iter().map(|task| task.package.as_str()).collect();
-    packages.sort_unstable();
-    packages.dedup();
-    for package in packages {
-        command.args(["--package", package]);
+    if place.selects_all_packages {
+        command.arg("--workspace");
+    } else {
+        let mut packages: Vec<_> = tasks.iter().map(|task| task.package.as_str()).collect();
+        packages.sort_unstable();
+        packages.dedup();
+        for package in packages {
+            command.args(["--package", package]);
+        }
     }
     let mut tests: Vec<_> = tasks.iter().map(|task| task.name.as_str()).collect();
     tests.sort_unstable();

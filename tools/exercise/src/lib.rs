@@ -6,10 +6,23 @@
 //! |---|---|
 //! | `src/TASK.rs` | the student's file; in a fresh checkout, it is identical to the starter |
 //! | `tests/TASK.rs` | a test for each claim (a statement that must hold for an answer) |
-//! | `tasks/TASK/task.toml` | title, level, hints and claims (see `catalogue`) |
+//! | `tasks/TASK/task.toml` | title, level, hints, claims and wrong answers (see `catalogue`) |
 //! | `tasks/TASK/starter.rs` | the starter: the initial code, which `reset` restores |
 //! | `tasks/TASK/solution.rs` | the solution |
-//! | `tasks/TASK/wrong/NAME.rs` | an answer based on a common misconception |
+//!
+//! A wrong answer is based on a common misconception. `task.toml` describes it as an edit of the
+//! solution (see `edit`):
+//!
+//! ```toml
+//! [[wrong]]
+//! name = "one_ready"
+//! misconception = "One Ready contains all the work."
+//! fails = "no_work_is_left"
+//! answer = "a part of the message that this test prints"
+//! replace = [["while raft.has_ready() {", "if raft.has_ready() {"]]
+//! ```
+//!
+//! Without `replace`, the wrong answer is the file `tasks/TASK/wrong/NAME.rs`.
 //!
 //! | module | purpose |
 //! |---|---|
@@ -26,6 +39,8 @@
 //! | `teaching` | tables for the teacher's pages of the book |
 //! | `offline` | makes a copy of the repository for a class without a network |
 //! | `verify` | tests the tasks themselves, as CI does |
+//! | `edit` | turns a solution into a wrong answer |
+//! | `sample` | chooses the checks of `verify --sample` |
 //!
 //! The rule: only the student writes the student's file. The one exception is `reset`, which asks
 //! for confirmation and keeps a copy of the student's version.
@@ -39,9 +54,11 @@ mod cli;
 mod code;
 mod compile;
 mod course;
+mod edit;
 mod grade;
 mod offline;
 mod progress;
+mod sample;
 mod teaching;
 mod verify;
 

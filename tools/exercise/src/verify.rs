@@ -4,6 +4,7 @@
 //!
 //! - The starter compiles, and the test of each claim reaches a `todo!`.
 //! - The solution passes.
+//! - The edit of each wrong answer applies to the solution.
 //! - Each wrong answer compiles, fails the claim that it is meant to fail, and passes all earlier
 //!   claims. The failure message explains the misconception.
 //! - The first wrong answer still fails in the same way when the types that it defines are changed
@@ -17,9 +18,12 @@
 //! One cargo invocation compiles all starters, the next compiles all solutions, the third compiles
 //! the first wrong answer to each task, and so on. The answers are compiled in batches because
 //! starting cargo costs more than running a test.
+//!
+//! A sample compiles only some of the answers. The checks that compile nothing always cover all
+//! tasks.
 
-use std::collections::BTreeSet;
-use std::path::{Path, PathBuf};
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
 use std::time::Instant;
 
 use crate::bench::Bench;
@@ -27,8 +31,10 @@ use crate::catalogue::{Kind, Level, Task, Wrong};
 use crate::check::Workspace;
 use crate::claims::{self, Outcome};
 use crate::compile::Compiled;
+use crate::edit;
 use crate::failure::Failure;
 use crate::grade;
+use crate::sample::{self, Scope};
 use crate::say;
 use crate::text;
 
@@ -51,22 +57,47 @@ enum Answer<'a> {
 }
 
 impl Answer<'_> {
-    fn file(self, task: &Task) -> PathBuf {
+    /// Distinguishes the answer from the task's other answers of the same kind.
+    fn name(&self) -> &str {
         match self {
-            Answer::Starter => task.starter(),
-            Answer::Solution => task.solution(),
-            Answer::Wrong(wrong) | Answer::Cheat(wrong) => task.wrong(wrong),
+            Answer::Starter | Answer::Solution => "",
+            Answer::Wrong(wrong) | Answer::Cheat(wrong) => &wrong.name,
         }
     }
 
+    /// Where an author finds the answer.
+    fn source(self, task: &Task) -> String {
+        let file = match self {
+            Answer::Starter => task.starter(),
+            Answer::Solution => task.solution(),
+            Answer::Wrong(wrong) | Answer::Cheat(wrong) if wrong.replace.is_some() => {
+                let file = task.task_folder().join("task.toml");
+                return format!("\"{}\" in {}", wrong.name, file.display());
+            }
+            Answer::Wrong(wrong) | Answer::Cheat(wrong) => task.wrong(wrong),
+        };
+        file.display().to_string()
+    }
+
     fn text(self, root: &Path, task: &Task) -> Result<String, Failure> {
-        let text = text::read(&root.join(self.file(task)))?;
-        Ok(match self {
-            Answer::Cheat(_) => equal_to_everything(&text),
-            _ => text,
-        })
+        let read = |file| Ok(text::read(&root.join(file))?);
+        match self {
+            Answer::Starter => read(task.starter()),
+            Answer::Solution => read(task.solution()),
+            Answer::Wrong(wrong) => match &wrong.replace {
+                Some(edit) => edit::apply(&read(task.solution())?, edit)
+                    .map_err(|why| Failure::Failed(format!("{} {why}", self.source(task)))),
+                None => read(task.wrong(wrong)),
+            },
+            Answer::Cheat(wrong) => {
+                Ok(equal_to_everything(&Answer::Wrong(wrong).text(root, task)?))
+            }
+        }
     }
 }
+
+/// Answers, each with its task.
+type Answers<'a> = Vec<(&'a Task, Answer<'a>)>;
 
 /// Replaces the derived `==` of an answer's types with one that always returns true. Generic types
 /// and types that derive an ordering stay as they are.
@@ -99,7 +130,11 @@ fn type_name(line: &str) -> Option<&str> {
 }
 
 /// Tests these tasks. Returns whether there are no problems.
-pub(crate) fn verify(workspace: &Workspace, tasks: &[&Task]) -> Result<bool, Failure> {
+pub(crate) fn verify(
+    workspace: &Workspace,
+    tasks: &[&Task],
+    scope: &Scope,
+) -> Result<bool, Failure> {
     let began = Instant::now();
     let mut findings = Findings::new();
     for task in tasks {
@@ -116,49 +151,24 @@ pub(crate) fn verify(workspace: &Workspace, tasks: &[&Task]) -> Result<bool, Fai
             }
         }
     }
+    let (wrong, cheats) = wrong_answers(&workspace.root, tasks, &mut findings)?;
+    let choose = |count, answers| scope.choose(count, answers, Answer::name);
+    let starters = choose(sample::TASKS, all(tasks, Answer::Starter));
+    let solutions = choose(sample::TASKS, all(tasks, Answer::Solution));
+    let wrong = choose(sample::WRONG_ANSWERS, wrong);
+    let cheats = choose(sample::CHEATS, cheats);
+
     let bench = Bench::open(&workspace.root, tasks)?;
-    prove(
-        "starters",
-        workspace,
-        &bench,
-        &all(tasks, Answer::Starter),
-        &mut findings,
-    )?;
-    prove(
-        "solutions",
-        workspace,
-        &bench,
-        &all(tasks, Answer::Solution),
-        &mut findings,
-    )?;
-    let most = tasks.iter().map(|task| task.about.wrong.len()).max();
-    for round in 0..most.unwrap_or(0) {
-        let wrong = |task: &&'_ Task| task.about.wrong.len() > round;
-        let some: Vec<_> = tasks.iter().copied().filter(wrong).collect();
-        let answers = some
-            .into_iter()
-            .map(|task| (task, Answer::Wrong(&task.about.wrong[round])));
-        let title = format!("wrong answers, round {}", round + 1);
-        prove(
-            &title,
-            workspace,
-            &bench,
-            &answers.collect::<Vec<_>>(),
-            &mut findings,
-        )?;
+    let mut prove = |title: &str, answers: &[(&Task, Answer<'_>)]| {
+        prove(title, workspace, &bench, answers, &mut findings)
+    };
+    prove("starters", &starters.checks)?;
+    prove("solutions", &solutions.checks)?;
+    for (round, answers) in (1..).zip(rounds(&wrong.checks)) {
+        prove(&format!("wrong answers, round {round}"), &answers)?;
     }
-    let mut cheats = Vec::new();
-    for task in tasks {
-        if let Some(wrong) = task.about.wrong.first() {
-            let [honest, cheat] = [Answer::Wrong(wrong), Answer::Cheat(wrong)];
-            if honest.text(&workspace.root, task)? != cheat.text(&workspace.root, task)? {
-                cheats.push((*task, cheat));
-            }
-        }
-    }
-    if !cheats.is_empty() {
-        let title = "wrong answers that are equal to everything";
-        prove(title, workspace, &bench, &cheats, &mut findings)?;
+    if !cheats.checks.is_empty() {
+        prove("wrong answers that are equal to everything", &cheats.checks)?;
     }
     say!("");
     // A problem in a test file is found again with every batch of answers. Report each problem only
@@ -169,16 +179,65 @@ pub(crate) fn verify(workspace: &Workspace, tasks: &[&Task]) -> Result<bool, Fai
         say!("{finding}\n");
     }
     let seconds = began.elapsed().as_secs();
-    let checked = tasks.len();
+    let checked = match scope {
+        Scope::Everything => format!("Tasks checked: {}", tasks.len()),
+        Scope::Sample(_) => format!(
+            "Sample of the tasks: {} starters, {} solutions, {} wrong answers, {} that are equal \
+             to everything",
+            starters.share(),
+            solutions.share(),
+            wrong.share(),
+            cheats.share()
+        ),
+    };
     match findings.len() {
-        0 => say!("Tasks checked: {checked}. No problems ({seconds} s)."),
-        many => say!("Tasks checked: {checked}. Problems: {many} ({seconds} s)."),
+        0 => say!("{checked}. No problems ({seconds} s)."),
+        many => say!("{checked}. Problems: {many} ({seconds} s)."),
     }
     Ok(findings.is_empty())
 }
 
-fn all<'a>(tasks: &[&'a Task], answer: Answer<'a>) -> Vec<(&'a Task, Answer<'a>)> {
+fn all<'a>(tasks: &[&'a Task], answer: Answer<'a>) -> Answers<'a> {
     tasks.iter().map(|task| (*task, answer)).collect()
+}
+
+/// Returns the wrong answers and the cheats. Reports and omits an answer whose edit does not apply
+/// or whose file is missing.
+fn wrong_answers<'a>(
+    root: &Path,
+    tasks: &[&'a Task],
+    findings: &mut Findings,
+) -> Result<(Answers<'a>, Answers<'a>), Failure> {
+    let (mut answers, mut cheats) = (Answers::new(), Answers::new());
+    for &task in tasks {
+        for (index, wrong) in task.about.wrong.iter().enumerate() {
+            match Answer::Wrong(wrong).text(root, task) {
+                Ok(text) => {
+                    answers.push((task, Answer::Wrong(wrong)));
+                    if index == 0 && equal_to_everything(&text).trim_end() != text.trim_end() {
+                        cheats.push((task, Answer::Cheat(wrong)));
+                    }
+                }
+                Err(Failure::Failed(why)) => findings.push(format!("{}: {why}", task.id())),
+                Err(other) => return Err(other),
+            }
+        }
+    }
+    Ok((answers, cheats))
+}
+
+/// Splits answers into batches that have at most one answer to each task.
+fn rounds<'a>(answers: &[(&'a Task, Answer<'a>)]) -> Vec<Answers<'a>> {
+    let (mut rounds, mut next_round) = (Vec::new(), BTreeMap::new());
+    for &(task, answer) in answers {
+        let round = next_round.entry(task.key()).or_insert(0);
+        if *round == rounds.len() {
+            rounds.push(Answers::new());
+        }
+        rounds[*round].push((task, answer));
+        *round += 1;
+    }
+    rounds
 }
 
 /// The checks that run no code.
@@ -210,6 +269,13 @@ fn read_through(root: &Path, task: &Task, findings: &mut Findings) -> Result<(),
             find(format!(
                 "{} names an unknown claim: {}",
                 wrong.name, wrong.fails
+            ));
+        }
+        if wrong.replace.is_some() && root.join(task.wrong(wrong)).exists() {
+            find(format!(
+                "{} has both `replace` and the file {}. Keep one of them",
+                wrong.name,
+                task.wrong(wrong).display()
             ));
         }
         if wrong.misconception.trim().is_empty() || wrong.answer.trim().is_empty() {
@@ -262,7 +328,7 @@ fn prove(
             findings.push(format!(
                 "{}: {} does not compile",
                 task.id(),
-                answer.file(task).display()
+                answer.source(task)
             ));
             continue;
         };
@@ -292,7 +358,7 @@ fn report_diagnostics(
         };
         let hit = answers.iter().find(|(task, _)| is_hit(task));
         let of = match hit {
-            Some((task, answer)) => answer.file(task).display().to_string(),
+            Some((task, answer)) => answer.source(task),
             None => "the exercises".to_owned(),
         };
         findings.push(format!(
@@ -308,7 +374,7 @@ fn prove_one(
     program: &Path,
     findings: &mut Findings,
 ) -> Result<(), Failure> {
-    let mut of = answer.file(task).display().to_string();
+    let mut of = answer.source(task);
     if matches!(answer, Answer::Cheat(_)) {
         of += ", with types that are equal to everything";
     }
@@ -329,7 +395,14 @@ fn prove_one(
             ));
         }
     }
-    let tried = claims::try_all(task, program)?;
+    let mut relevant = &task.about.claims[..];
+    if let Answer::Wrong(wrong) | Answer::Cheat(wrong) = answer
+        && let Some(last) = relevant.iter().position(|claim| claim.test == wrong.fails)
+    {
+        // A wrong answer may pass or fail the later claims.
+        relevant = &relevant[..=last];
+    }
+    let tried = claims::try_each(relevant, program)?;
     if let Answer::Wrong(wrong) | Answer::Cheat(wrong) = answer
         && let Some((first, _)) = tried.iter().find(|(_, it)| *it != Outcome::Holds)
         && first.test != wrong.fails

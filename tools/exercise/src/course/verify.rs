@@ -9,8 +9,13 @@
 //!   right rule and the right advice. Its replay command fails in the same way.
 //! - Each harmless edit in that file passes.
 //! - The stage has hints, and its page has the command.
+//!
+//! A sample compiles only some of the engines. The checks that compile nothing, such as whether an
+//! edit applies, always cover all stages.
 
+use std::num::NonZero;
 use std::path::Path;
+use std::thread;
 use std::time::{Duration, Instant};
 
 use serde::Deserialize;
@@ -18,7 +23,9 @@ use serde::Deserialize;
 use super::build::{Built, Engine, Grader, Profile};
 use crate::catalogue::{COURSE_FOLDER, Task, read_toml};
 use crate::check::Workspace;
+use crate::edit::{self, Replacement};
 use crate::failure::Failure;
+use crate::sample::{self, Chosen, Scope};
 use crate::verify::MIN_HINTS;
 use crate::{say, text};
 
@@ -38,12 +45,17 @@ struct Edits {
 #[serde(deny_unknown_fields)]
 struct Edit {
     name: String,
-    /// Pairs of a text that occurs once in the solution, and its replacement. White space is
-    /// not compared.
-    replace: Vec<[String; 2]>,
+    replace: Vec<Replacement>,
     /// Texts that the report must contain.
     #[serde(default)]
     says: Vec<String>,
+}
+
+/// The result of applying an `Edit` to a stage's solution.
+struct Edited {
+    name: String,
+    says: Vec<String>,
+    text: String,
 }
 
 struct Verifier<'a> {
@@ -53,7 +65,11 @@ struct Verifier<'a> {
 }
 
 /// Tests these stages. Returns whether there are no problems.
-pub(crate) fn verify(workspace: &Workspace, stages: &[&Task]) -> Result<bool, Failure> {
+pub(crate) fn verify(
+    workspace: &Workspace,
+    stages: &[&Task],
+    scope: &Scope,
+) -> Result<bool, Failure> {
     let (began, root) = (Instant::now(), workspace.root.as_path());
     let mut verifier = Verifier {
         root,
@@ -63,25 +79,34 @@ pub(crate) fn verify(workspace: &Workspace, stages: &[&Task]) -> Result<bool, Fa
     let engines = Path::new(COURSE_FOLDER).join("grader/engines");
     let second = verifier.compile_file(&engines.join("second.rs"))?;
     let idle = verifier.compile_file(&engines.join("idle.rs"))?;
-    let mut mistakes = 0;
+    let (mut mistakes, mut harmless) = (Vec::new(), Vec::new());
     for stage in stages {
         verifier.read_through(stage)?;
-        let starter = verifier.compile_file(&stage.starter())?;
-        if starter.report(stage, &[], "")?.1 {
-            verifier.find(stage, &format!("{} passes", stage.starter().display()));
+        let edits: Edits = read_toml(&root.join(stage.mistakes()))?;
+        mistakes.extend(verifier.apply(stage, edits.mistake)?);
+        harmless.extend(verifier.apply(stage, edits.harmless)?);
+    }
+    let solutions = stages.iter().map(|stage| (*stage, ())).collect();
+    let solutions = scope.choose(sample::STAGES, solutions, |()| "");
+    let mistakes = scope.choose(sample::MISTAKES, mistakes, |it| &it.name);
+    let harmless = scope.choose(sample::HARMLESS_EDITS, harmless, |it| &it.name);
+
+    for stage in stages {
+        let has_solution = !of_stage(&solutions, stage).is_empty();
+        let (mistakes, harmless) = (of_stage(&mistakes, stage), of_stage(&harmless, stage));
+        if !has_solution && mistakes.is_empty() && harmless.is_empty() {
+            continue;
         }
-        let solution = verifier.compile_file(&stage.solution())?;
-        if !verifier.expect_pass(stage, "the solution", &solution)? {
+        if has_solution && !verifier.try_solution(stage, &second, &idle)? {
             // Its edits would fail for the same reason.
             continue;
         }
-        verifier.expect_pass(stage, "the second engine", &second)?;
-        let scores = idle.scores(stage, "", LIMIT)?;
-        if scores.is_none_or(|checks| checks.is_empty() || checks.iter().any(|it| it.why.is_none()))
-        {
-            verifier.find(stage, "an engine that does nothing gets a point");
+        for (edit, engine) in verifier.compile_edits(stage, &mistakes)? {
+            verifier.expect_failure(stage, edit, &engine)?;
         }
-        mistakes += verifier.try_edits(stage)?;
+        for (edit, engine) in verifier.compile_edits(stage, &harmless)? {
+            verifier.expect_pass(stage, &format!("\"{}\"", edit.name), &engine)?;
+        }
         say!(
             "{} is checked after {} s",
             stage.id(),
@@ -95,12 +120,26 @@ pub(crate) fn verify(workspace: &Workspace, stages: &[&Task]) -> Result<bool, Fa
         0 => "No problems".to_owned(),
         many => format!("Problems: {many}"),
     };
-    say!(
-        "\nStages checked: {}, with {mistakes} typical mistakes. {problems} ({} s).",
-        stages.len(),
-        began.elapsed().as_secs()
-    );
+    let checked = match scope {
+        Scope::Everything => format!(
+            "Stages checked: {}, with {} typical mistakes",
+            stages.len(),
+            mistakes.checks.len()
+        ),
+        Scope::Sample(_) => format!(
+            "Sample of the course: {} stages, {} typical mistakes, {} harmless edits",
+            solutions.share(),
+            mistakes.share(),
+            harmless.share()
+        ),
+    };
+    say!("\n{checked}. {problems} ({} s).", began.elapsed().as_secs());
     Ok(verifier.findings.is_empty())
+}
+
+fn of_stage<'a, T>(chosen: &'a Chosen<'_, T>, stage: &Task) -> Vec<&'a T> {
+    let checks = chosen.checks.iter().filter(|it| it.0.id() == stage.id());
+    checks.map(|(_, check)| check).collect()
 }
 
 impl Verifier<'_> {
@@ -154,43 +193,92 @@ impl Verifier<'_> {
         Ok(passes)
     }
 
-    /// Returns the number of mistakes.
-    fn try_edits(&mut self, stage: &Task) -> Result<usize, Failure> {
-        let file = format!("grader/mistakes/{}.toml", stage.about.number);
-        let edits: Edits = read_toml(&self.root.join(COURSE_FOLDER).join(file))?;
-        for edit in &edits.mistake {
-            if let Some(engine) = self.compile_edit(stage, edit)? {
-                self.expect_failure(stage, edit, &engine)?;
-            }
+    /// Tests the stage with the engines that are not edits. Returns whether the solution passes.
+    fn try_solution(
+        &mut self,
+        stage: &Task,
+        second: &Engine,
+        idle: &Engine,
+    ) -> Result<bool, Failure> {
+        let starter = self.compile_file(&stage.starter())?;
+        if starter.report(stage, &[], "")?.1 {
+            self.find(stage, &format!("{} passes", stage.starter().display()));
         }
-        for edit in &edits.harmless {
-            if let Some(engine) = self.compile_edit(stage, edit)? {
-                self.expect_pass(stage, &format!("\"{}\"", edit.name), &engine)?;
-            }
+        let solution = self.compile_file(&stage.solution())?;
+        if !self.expect_pass(stage, "the solution", &solution)? {
+            return Ok(false);
         }
-        Ok(edits.mistake.len())
+        self.expect_pass(stage, "the second engine", second)?;
+        let scores = idle.scores(stage, "", LIMIT)?;
+        if scores.is_none_or(|checks| checks.is_empty() || checks.iter().any(|it| it.why.is_none()))
+        {
+            self.find(stage, "an engine that does nothing gets a point");
+        }
+        Ok(true)
     }
 
-    fn compile_edit(&mut self, stage: &Task, edit: &Edit) -> Result<Option<Engine>, Failure> {
+    /// Applies each edit to the stage's solution. Reports and omits those that do not apply.
+    fn apply<'t>(
+        &mut self,
+        stage: &'t Task,
+        edits: Vec<Edit>,
+    ) -> Result<Vec<(&'t Task, Edited)>, Failure> {
         let solution = text::read(&self.root.join(stage.solution()))?;
-        let edited = edit.replace.iter().try_fold(solution, |text, [old, new]| {
-            replace(&text, old, new).ok_or(old)
-        });
-        let problem = match edited {
-            Ok(text) => match self.grader.compile_text(&text)? {
-                Built::Ready(engine) => return Ok(Some(engine)),
-                Built::Broken(errors) => format!("does not compile:\n{errors}"),
-            },
-            Err(old) => format!("does not apply. This must occur once in the solution: {old}"),
-        };
-        self.find(stage, &format!("\"{}\" {problem}", edit.name));
-        Ok(None)
+        let mut edited = Vec::new();
+        for Edit {
+            name,
+            replace,
+            says,
+        } in edits
+        {
+            match edit::apply(&solution, &replace) {
+                Ok(text) => edited.push((stage, Edited { name, says, text })),
+                Err(why) => self.find(stage, &format!("\"{name}\" {why}")),
+            }
+        }
+        Ok(edited)
+    }
+
+    /// Compiles the edits in parallel. Reports and omits those that do not compile.
+    fn compile_edits<'e>(
+        &mut self,
+        stage: &Task,
+        edits: &[&'e Edited],
+    ) -> Result<Vec<(&'e Edited, Engine)>, Failure> {
+        let cores = thread::available_parallelism().map_or(1, NonZero::get);
+        let mut engines = Vec::new();
+        for batch in edits.chunks(cores) {
+            let grader = &self.grader;
+            let built: Vec<_> = thread::scope(|scope| {
+                let start = |edit: &&'e Edited| {
+                    let text = &edit.text;
+                    scope.spawn(move || grader.compile_text(text))
+                };
+                let threads: Vec<_> = batch.iter().map(start).collect();
+                threads
+                    .into_iter()
+                    .map(thread::ScopedJoinHandle::join)
+                    .collect()
+            });
+            for (edit, built) in batch.iter().zip(built) {
+                match built.unwrap_or_else(|panic| std::panic::resume_unwind(panic))? {
+                    Built::Ready(engine) => engines.push((*edit, engine)),
+                    Built::Broken(errors) => {
+                        self.find(
+                            stage,
+                            &format!("\"{}\" does not compile:\n{errors}", edit.name),
+                        );
+                    }
+                }
+            }
+        }
+        Ok(engines)
     }
 
     fn expect_failure(
         &mut self,
         stage: &Task,
-        edit: &Edit,
+        edit: &Edited,
         engine: &Engine,
     ) -> Result<(), Failure> {
         let (report, passes) = engine.report(stage, &[], "")?;
@@ -226,46 +314,5 @@ impl Verifier<'_> {
             );
         }
         Ok(())
-    }
-}
-
-/// Replaces the only occurrence of `old`, whatever its white space.
-fn replace(text: &str, old: &str, new: &str) -> Option<String> {
-    let visible = |text: &str| -> Vec<(usize, char)> {
-        text.char_indices()
-            .filter(|(_, it)| !it.is_whitespace())
-            .collect()
-    };
-    let (letters, wanted) = (visible(text), visible(old));
-    let is_old = |window: &&[(usize, char)]| {
-        window
-            .iter()
-            .map(|it| it.1)
-            .eq(wanted.iter().map(|it| it.1))
-    };
-    let [found] = letters
-        .windows(wanted.len().max(1))
-        .filter(is_old)
-        .collect::<Vec<_>>()[..]
-    else {
-        return None;
-    };
-    let (first, (last, letter)) = (found.first()?.0, found.last()?);
-    Some(format!(
-        "{}{new}{}",
-        &text[..first],
-        &text[last + letter.len_utf8()..]
-    ))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::replace;
-
-    #[test]
-    fn an_edit_ignores_white_space_and_must_be_unambiguous() {
-        assert_eq!(replace("a(\n  b) c", "a(b)", "x").as_deref(), Some("x c"));
-        assert_eq!(replace("a a", "a", "x"), None);
-        assert_eq!(replace("a", "b", "x"), None);
     }
 }

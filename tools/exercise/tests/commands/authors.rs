@@ -1,7 +1,10 @@
 //! `verify` finds mistakes in a task.
 
+use std::fs;
+use std::process::Command;
+
 use crate::assert_says;
-use crate::tiny::{RIGHT, Tiny};
+use crate::tiny::{RIGHT, Tiny, WRONG};
 
 const TASK_FOLDER: &str = "exercises/01-tiny/tasks/double";
 
@@ -107,6 +110,96 @@ fn a_wrong_answer_that_passes_is_reported() {
         &tiny,
         &["wrong/adds.rs: ten_is_multiplied should fail", "Holds"],
     );
+}
+
+/// Turns the first task's wrong answer into an edit that replaces `old`.
+fn store_as_edit(tiny: &Tiny, old: &str, new: &str) {
+    let file = format!("{TASK_FOLDER}/task.toml");
+    let edit = format!("replace = [[{old:?}, {new:?}]]\n");
+    tiny.write(&file, &(tiny.read(&file) + &edit));
+    fs::remove_dir_all(tiny.path(&format!("{TASK_FOLDER}/wrong"))).unwrap();
+}
+
+#[test]
+fn a_wrong_answer_can_be_an_edit_of_the_solution() {
+    let tiny = Tiny::new();
+    store_as_edit(&tiny, "number*2", "number * 5");
+    let (code, said) = tiny.run("verify");
+    assert_eq!(code, 0, "{said}");
+    assert_says(&said, &["wrong answers, round 1 (3)"]);
+
+    tiny.replace(&format!("{TASK_FOLDER}/task.toml"), "* 5", "+ number");
+    tiny.write("exercises/01-tiny/tasks/double/wrong/adds.rs", WRONG);
+    assert_finds(
+        &tiny,
+        &[
+            &format!("\"adds\" in {TASK_FOLDER}/task.toml: ten_is_multiplied should fail"),
+            "adds has both `replace` and the file",
+        ],
+    );
+}
+
+#[test]
+fn an_edit_must_apply_exactly_once() {
+    for (old, problem) in [
+        (
+            "number * 7",
+            "does not apply. This text is not in the solution: number * 7",
+        ),
+        (
+            "u32",
+            "is ambiguous. This text must occur once in the solution, but occurs 2 times: u32",
+        ),
+    ] {
+        let tiny = Tiny::new();
+        store_as_edit(&tiny, old, "0");
+        let finding = format!("01.1: \"adds\" in {TASK_FOLDER}/task.toml {problem}");
+        assert_finds(&tiny, &[&finding, "Problems: 1"]);
+    }
+}
+
+/// Runs git in the repository, and returns its output.
+fn git(tiny: &Tiny, words: &str) -> String {
+    let output = Command::new("git")
+        .args(["-c", "user.name=Test", "-c", "user.email=test@example.org"])
+        .args(words.split(' '))
+        .current_dir(tiny.path(""))
+        // A hook sets these variables, and a user's settings may ask for signatures.
+        .env_remove("GIT_DIR")
+        .env_remove("GIT_INDEX_FILE")
+        .env("GIT_CONFIG_GLOBAL", tiny.path("no-settings"))
+        .output()
+        .unwrap();
+    assert!(output.status.success(), "git {words}: {output:?}");
+    String::from_utf8(output.stdout).unwrap()
+}
+
+#[test]
+fn a_sample_includes_what_changed_and_a_failure_says_how_to_repeat_it() {
+    if harness::needs::program("git").is_none() {
+        return;
+    }
+    let tiny = Tiny::new();
+    for words in ["init", "add .", "commit -m Start"] {
+        git(&tiny, words);
+    }
+    tiny.write(&format!("{TASK_FOLDER}/wrong/adds.rs"), RIGHT);
+    tiny.write("exercises/01-tiny/tasks/triple/untracked.txt", "");
+    let (code, said) = tiny.run("verify --sample a&b --since HEAD");
+    assert_eq!(code, 1, "{said}");
+    let commit = git(&tiny, "rev-parse HEAD");
+    assert_says(
+        &said,
+        &[
+            "Tasks changed: 2. Checked in full: 01.1 01.2\n",
+            "3 of 3 starters, 3 of 3 solutions, 3 of 3 wrong answers",
+            "wrong/adds.rs: ten_is_multiplied should fail",
+            &format!("To repeat this run: cargo exercise verify --sample 'a&b' --since {commit}"),
+        ],
+    );
+    let (code, said) = tiny.run("verify --sample a --since nowhere");
+    assert_eq!(code, 1, "{said}");
+    assert_says(&said, &["cannot find the commit `nowhere`"]);
 }
 
 #[test]
