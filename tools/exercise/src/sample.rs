@@ -83,8 +83,14 @@ impl Scope {
             let is_changed = |task: &&Task| files.iter().any(|file| affects(root, file, task));
             let changed = tasks.iter().copied().filter(is_changed);
             let (stages, tasks): (Vec<_>, Vec<_>) = changed.partition(|task| task.is_stage());
-            sample.add_changed("Tasks", &tasks, MAX_CHANGED_TASKS);
-            sample.add_changed("Stages", &stages, MAX_CHANGED_STAGES);
+            say!(
+                "Tasks changed: {}",
+                sample.add_changed(&tasks, MAX_CHANGED_TASKS)
+            );
+            say!(
+                "Stages changed: {}",
+                sample.add_changed(&stages, MAX_CHANGED_STAGES)
+            );
             sample.since = Some(commit);
         }
         Ok(Scope::Sample(sample))
@@ -120,24 +126,22 @@ impl Sample {
         words.into_iter().map(quoted).collect::<Vec<_>>().join(" ")
     }
 
-    fn add_changed(&mut self, title: &str, changed: &[&Task], limit: usize) {
-        if changed.is_empty() {
-            return;
-        }
+    /// Adds all checks of at most `limit` changed tasks. Returns a summary for the user.
+    fn add_changed(&mut self, changed: &[&Task], limit: usize) -> String {
         let drawn = self.draw(limit, changed.iter().map(|task| task.key()));
         let ids = |tasks: &[&Task]| tasks.iter().map(|it| it.id()).collect::<Vec<_>>().join(" ");
         let (full, rest): (Vec<_>, Vec<_>) =
             changed.iter().partition(|task| drawn.contains(&task.key()));
-        let count = changed.len();
-        say!("{title} changed: {count}. Checked in full: {}", ids(&full));
-        if !rest.is_empty() {
-            say!(
-                "The limit is {limit}, so the others are only sampled. To check them in full:\n  \
-                 cargo exercise verify {}",
-                ids(&rest)
-            );
-        }
         self.changed.extend(drawn);
+        let (count, full, rest) = (changed.len(), ids(&full), ids(&rest));
+        match count {
+            0 => "none".to_owned(),
+            _ if count <= limit => format!("{count}. Checked in full: {full}"),
+            _ => format!(
+                "{count}. Checked in full: {full}\nThe limit is {limit}, so the others are only \
+                 sampled. To check them in full:\n  cargo exercise verify {rest}"
+            ),
+        }
     }
 
     /// Draws `count` labels at random, or all of them if there are fewer.
@@ -268,7 +272,8 @@ mod tests {
         let tasks: Vec<_> = all_tasks(&workspace).collect();
         let with_changed = |changed, count| {
             let mut sample = sample("a");
-            sample.add_changed("Tasks", changed, 3);
+            let summary = sample.add_changed(changed, 3);
+            assert_eq!(summary.contains("The limit is 3"), changed.len() > 3);
             chosen(&workspace, sample, count)
         };
         assert_eq!(with_changed(&tasks[..2], 0), ["01.1", "01.2"]);
