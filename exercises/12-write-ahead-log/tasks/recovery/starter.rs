@@ -1,6 +1,6 @@
 //! Extend: what is left of a log after a crash?
 //!
-//! Exercise 11.3 was about a file that grows with each record. Here the file is preallocated and
+//! The simplest log is a file that grows with each record. Here the file is preallocated and
 //! filled with zeros, as in `raft-node`. So it always has the same length, and something else has
 //! to show where the log ends.
 //!
