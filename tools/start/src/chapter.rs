@@ -6,8 +6,12 @@ use std::io;
 use std::ops::RangeInclusive;
 use std::path::{Path, PathBuf};
 
-/// The reader's crates, and their chapters. The root manifest excludes each of these folders.
-const CRATES: [(&str, RangeInclusive<u8>); 4] = [
+/// The chapter that works in a copy of the crate. The next chapter goes back to the original.
+const VARIATION: u8 = 9;
+
+/// The reader's crates, and their chapters. The first match counts.
+const CRATES: [(&str, RangeInclusive<u8>); 5] = [
+    ("mine/background", VARIATION..=VARIATION),
     ("mine/small", 1..=12),
     ("mine/calculator", 13..=13),
     ("mine/store", 14..=15),
@@ -36,7 +40,7 @@ impl Chapter {
         Self::new(name.split_once('-')?.0.parse().ok()?)
     }
 
-    /// The folder of the reader's crate, relative to the repository.
+    /// The folder of the reader's crate at the end of the chapter, relative to the repository.
     pub fn crate_folder(self) -> &'static str {
         self.crate_folder
     }
@@ -48,6 +52,9 @@ impl Chapter {
 
     /// The chapter whose crate this one continues, or `None` if it begins a new crate.
     pub fn continues(self) -> Option<Self> {
+        if self.number == VARIATION || self.number == VARIATION + 1 {
+            return Self::new(VARIATION - 1);
+        }
         self.previous()
             .filter(|previous| previous.crate_folder == self.crate_folder)
     }

@@ -15,8 +15,7 @@ const USAGE: &str = "Usage: cargo start CHAPTER [FOLDER] [--finished]";
 const HELP: &str = "\
 Arguments:
   CHAPTER     The number of a chapter, from 01 to 16
-  FOLDER      A new or empty folder [default: the one that the chapter uses: mine/small,
-              mine/calculator, mine/store or mine/detector]
+  FOLDER      A new or empty folder [default: the one in mine/ that the chapter uses]
 
 Options:
   --finished  Write the crate as it stands at the end of the chapter
@@ -102,22 +101,24 @@ fn parse() -> Result<Option<Request>, Failure> {
 /// Returns what to tell the reader.
 fn run(request: &Request) -> Result<String, Failure> {
     let chapter = request.chapter;
-    let usual = chapter.crate_folder();
+
     let (source, moment) = match chapter.continues() {
         _ if request.finished => (chapter, "end"),
         Some(previous) => (previous, "start"),
         None => {
             return Ok(format!(
                 "Chapter {chapter} begins a new crate, so there is nothing to write yet. \
-                 In the repository's folder, run:\n\n    cargo new {usual}\n\n\
+                 In the repository's folder, run:\n\n    cargo new {}\n\n\
                  To get the crate as it stands at the end of the chapter, run:\n\n    \
-                 cargo start {chapter} --finished"
+                 cargo start {chapter} --finished",
+                chapter.crate_folder()
             ));
         }
     };
     let here = env::current_dir().and_then(fs::canonicalize);
     let here = here.map_err(failed("cannot find the current folder"))?;
     let repository = find_repository(&here)?;
+    let usual = source.crate_folder();
     let folder = match &request.folder {
         Some(folder) => folder.clone(),
         None if here == repository => usual.into(),

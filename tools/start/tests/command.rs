@@ -33,6 +33,8 @@ impl Repository {
                 "// ANCHOR: a\n// one\n// ANCHOR_END: a\n",
             ),
             ("chapters/02-b/small/src/main.rs", "// two\n"),
+            ("chapters/08-c/small/src/main.rs", "// eight\n"),
+            ("chapters/09-d/small/src/main.rs", "// nine\n"),
         ] {
             let path = repository.path(name);
             fs::create_dir_all(path.parent().unwrap()).unwrap();
@@ -76,6 +78,15 @@ fn a_chapter_starts_with_the_end_of_the_one_before_it() {
     assert_eq!(repository.read("mine/small/Cargo.toml"), MANIFEST);
     repository.start(&["2", "mine/end", "--finished"], 0);
     assert_eq!(repository.read("mine/end/src/main.rs"), "// two\n");
+}
+
+#[test]
+fn chapter_10_continues_without_the_variation_of_chapter_09() {
+    let repository = Repository::new();
+    repository.start(&["10"], 0);
+    assert_eq!(repository.read("mine/small/src/main.rs"), "// eight\n");
+    repository.start(&["09", "--finished"], 0);
+    assert_eq!(repository.read("mine/background/src/main.rs"), "// nine\n");
 }
 
 #[test]

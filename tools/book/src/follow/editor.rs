@@ -8,31 +8,24 @@ use crate::finding::Problem;
 use crate::reader::instruction::Action;
 use crate::reader::patch::Patch;
 
-pub(super) struct Editor<'a> {
-    folder: &'a Path,
+#[derive(Default)]
+pub(super) struct Editor {
     /// The files with an experiment in them, and their text before it.
     experiments: Vec<(PathBuf, String)>,
 }
 
-impl<'a> Editor<'a> {
-    pub(super) fn new(folder: &'a Path) -> Self {
-        Self {
-            folder,
-            experiments: Vec::new(),
-        }
-    }
-
-    pub(super) fn change(&mut self, file: &str, action: Action, code: &str) -> Result<(), Problem> {
-        if !self.folder.is_dir() {
-            return Err(Problem::new(
-                "the reader has no crate yet",
-                "show `cargo new` in a terminal block before this one",
-            ));
-        }
+impl Editor {
+    pub(super) fn change(
+        &mut self,
+        folder: &Path,
+        file: &str,
+        action: Action,
+        code: &str,
+    ) -> Result<(), Problem> {
         if action != Action::Try {
             self.expect_no_experiment()?;
         }
-        let path = self.folder.join(file);
+        let path = folder.join(file);
         let text = match (action, fs::read_to_string(&path).ok()) {
             (Action::Create, None) | (Action::Replace, Some(_)) => code.to_owned(),
             (Action::Create, Some(_)) => {

@@ -18,7 +18,7 @@ mod terminals;
 mod update;
 
 use std::env;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::rc::Rc;
 use std::time::{Duration, Instant};
 
@@ -139,7 +139,7 @@ impl Reader<'_> {
         let folder = self.stand_in.repository().join(chapter.crate_folder());
         for page in &pages[..=last] {
             let started = Instant::now();
-            let reached_end = self.follow_page(page, &folder);
+            let reached_end = self.follow_page(page);
             self.terminals.close();
             eprintln!("{}: {:.1} s", page.name, started.elapsed().as_secs_f32());
             if !reached_end? {
@@ -156,21 +156,24 @@ impl Reader<'_> {
     }
 
     /// Returns `false` if a problem kept the reader from reaching the end of the page.
-    fn follow_page(&mut self, page: &Page, folder: &Path) -> Result<bool> {
+    fn follow_page(&mut self, page: &Page) -> Result<bool> {
         self.pages += 1;
         let updates = self.options.update && selects(self.options, &page.name);
         let mode = Mode {
             limit: Duration::from_secs(self.options.time_limit.into()),
             updates,
         };
-        let mut editor = Editor::new(folder);
+        let mut editor = Editor::default();
         let mut rewritten = Vec::new();
         let mut skips = false;
         let mut reached_end = true;
         for block in &page.blocks {
             self.blocks += 1;
             let done = match &block.instruction {
-                Instruction::File(file, action) => editor.change(file, *action, &block.text),
+                Instruction::File(file, action) => self
+                    .terminals
+                    .crate_folder()
+                    .and_then(|folder| editor.change(folder, file, *action, &block.text)),
                 Instruction::Terminal(run) => {
                     skips = skips || skip_if_missing(page, &block.text)?;
                     let ran = if skips {

@@ -5,16 +5,17 @@
 //! workspace. Its path is the same in every run, so cargo can reuse what it has compiled.
 
 use std::cell::RefCell;
-use std::collections::BTreeMap;
 use std::fs::{self, File, TryLockError};
 use std::os::unix::fs::{DirBuilderExt, symlink};
 use std::path::{Path, PathBuf};
 use std::process::Command;
+use std::time::SystemTime;
 use std::{env, io};
 
 use anyhow::{Context, Result, ensure};
 use rustix::process::{Pid, getuid};
 use start::{Chapter, Sources};
+use walkdir::WalkDir;
 
 use super::shell;
 use crate::workspace::Workspace;
@@ -43,8 +44,8 @@ pub(super) struct StandIn {
     scratch: PathBuf,
     /// Where all of the reader's crates are compiled. It outlives the run.
     target: PathBuf,
-    /// The manifest for which each crate last got the workspace's `Cargo.lock`.
-    manifests: RefCell<BTreeMap<PathBuf, String>>,
+    /// The folder and the manifest of the crate in which the last command ran.
+    prepared: RefCell<(PathBuf, String)>,
     _lock: File,
 }
 
@@ -68,7 +69,7 @@ impl StandIn {
             real: workspace.root.clone(),
             scratch: temporary.join(format!("book-follow-{}", getuid().as_raw())),
             target: workspace.target.join("follow"),
-            manifests: RefCell::default(),
+            prepared: RefCell::default(),
             _lock: lock,
         };
         let created = stand_in.create();
@@ -121,40 +122,49 @@ impl StandIn {
 
     /// Gives the reader what `cargo start` would. Returns the folder in which terminal 1 then is.
     pub(super) fn skip_to(&self, chapter: Chapter) -> Result<PathBuf> {
-        let folder = self.repository().join(chapter.crate_folder());
-        remove(&folder)?;
+        let repository = self.repository();
+        remove(&repository.join(chapter.crate_folder()))?;
         if let Some(previous) = chapter.continues() {
+            let folder = repository.join(previous.crate_folder());
+            remove(&folder)?;
             Sources::read(&previous.finished(&self.real)?)?.write(&folder)?;
+            return Ok(folder);
         }
         // Even a chapter that begins a new crate finds the terminal in the previous one.
         let last = chapter.previous().map_or("", Chapter::crate_folder);
-        let last = self.repository().join(last);
+        let last = repository.join(last);
         fs::create_dir_all(&last)?;
         Ok(last)
     }
 
-    /// Gives each crate the workspace's versions, and the shared build folder as its `target`.
-    pub(super) fn prepare_crates(&self) -> io::Result<()> {
-        let Ok(crates) = fs::read_dir(self.repository().join("mine")) else {
+    pub(super) fn is_crate(&self, folder: &Path) -> bool {
+        folder.starts_with(self.repository().join("mine")) && folder.join("Cargo.toml").is_file()
+    }
+
+    /// If `folder` is a crate, gives it the workspace's versions, and the shared build folder as
+    /// its `target`.
+    pub(super) fn prepare_crate(&self, folder: &Path) -> io::Result<()> {
+        if !self.is_crate(folder) {
             return Ok(());
-        };
-        for entry in crates {
-            let folder = entry?.path();
-            let Ok(manifest) = fs::read_to_string(folder.join("Cargo.toml")) else {
-                continue;
-            };
-            // Cargo drops unused entries from the lock file, so a new dependency needs a new copy.
-            let before = self
-                .manifests
-                .borrow_mut()
-                .insert(folder.clone(), manifest.clone());
-            let (locked, lock) = (self.real.join("Cargo.lock"), folder.join("Cargo.lock"));
-            if (before != Some(manifest) || !lock.exists()) && locked.is_file() {
-                fs::copy(locked, lock)?;
+        }
+        let current = (
+            folder.to_owned(),
+            fs::read_to_string(folder.join("Cargo.toml"))?,
+        );
+        let before = self.prepared.replace(current.clone());
+        // A copy of a crate shares the original's build output, and cargo compares only times.
+        if before.0 != folder {
+            for file in WalkDir::new(folder.join("src")).into_iter().flatten() {
+                File::open(file.path())?.set_modified(SystemTime::now())?;
             }
-            if !folder.join("target").exists() {
-                symlink(&self.target, folder.join("target"))?;
-            }
+        }
+        // Cargo drops unused entries from the lock file, so a new dependency needs a new copy.
+        let (locked, lock) = (self.real.join("Cargo.lock"), folder.join("Cargo.lock"));
+        if (before != current || !lock.exists()) && locked.is_file() {
+            fs::copy(locked, lock)?;
+        }
+        if !folder.join("target").exists() {
+            symlink(&self.target, folder.join("target"))?;
         }
         Ok(())
     }

@@ -1,7 +1,7 @@
 //! The reader's numbered terminals: carries out a terminal block in one of them.
 
 use std::collections::BTreeMap;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::LazyLock;
 
 use regex::Regex;
@@ -43,6 +43,17 @@ impl<'a> Terminals<'a> {
         self.folder = folder;
     }
 
+    /// The crate that the captions' paths refer to: the one that terminal 1 is in.
+    pub(super) fn crate_folder(&self) -> Result<&Path, Problem> {
+        if self.stand_in.is_crate(&self.folder) {
+            return Ok(&self.folder);
+        }
+        Err(Problem::new(
+            "terminal 1 is not in one of the reader's crates",
+            "show `cargo new` and `cd` in a terminal block before this one",
+        ))
+    }
+
     /// Closes all terminals, and ends their programs.
     pub(super) fn close(&mut self) {
         self.shells.clear();
@@ -65,7 +76,9 @@ impl<'a> Terminals<'a> {
                 .map_or("the running program".into(), |it| format!("`{it}`"));
             let expected = expectation(run, exchange, exchanges.get(index + 1));
             refuse_foreign_signals(&exchange.input)?;
-            stand_in.prepare_crates().map_err(|error| broken(&error))?;
+            stand_in
+                .prepare_crate(&shell.folder)
+                .map_err(|error| broken(&error))?;
             let printed = exchange::perform(shell, &exchange.input, &expected, mode)
                 .map_err(|it| Problem::new(format!("{subject}: {}", it.what), it.fix))?;
             lines.extend(exchange.typed.iter().cloned());

@@ -218,6 +218,17 @@ fn a_compiler_warning_fails_even_behind_an_elision() {
 }
 
 #[test]
+fn a_copy_of_the_crate_is_edited_and_compiled_apart_from_the_original() {
+    let tutorial = Tutorial::with_terminals(
+        "```console,terminal=1\n$ cp -R . ../copy\n$ cd ../copy\n```\n\
+         ```diff,edit=src/sum.rs\n-    a + b\n+    a * b\n```\n\
+         ```console,terminal=1\n$ cargo run\nthe sum is 2\n\
+         $ cd ../small\n$ cargo run\nthe sum is 3\n```",
+    );
+    tutorial.follow(&["--page", "02-"]).assert_success();
+}
+
+#[test]
 fn terminals_take_keys_typed_lines_and_signals() {
     let tutorial = Tutorial::with_terminals(
         r#"
