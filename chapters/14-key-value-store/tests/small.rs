@@ -151,12 +151,19 @@ fn three_nodes(root: &Path) -> Vec<Shell> {
 fn the_shell_prints_what_the_page_shows() {
     let page = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../book/src/14-key-value-store.md");
     let page = std::fs::read_to_string(page).unwrap().replace('\r', "");
+    let (before, after) = page.split_once("$ rm -r data\n$ cargo run").unwrap();
+    replay(before);
+    replay(after);
+}
+
+/// Types the lines of `text` that begin with `>` into a new store, and compares the answers.
+fn replay(text: &str) {
     let root = tempfile::tempdir().unwrap();
     let mut shell = Shell::spawn(root.path(), None);
     shell.address();
     let mut count = 0;
-    for block in page.split("```text\n> ").skip(1) {
-        for step in block.split("\n```").next().unwrap().split("\n> ") {
+    for block in text.split("```console,terminal=").skip(1) {
+        for step in block.split("\n```").next().unwrap().split("\n> ").skip(1) {
             let (command, shown) = step.split_once('\n').unwrap();
             let mut printed = vec![shell.ask(command)];
             printed.extend(shown.lines().skip(1).map(|_| shell.line()));

@@ -27,7 +27,9 @@ pub struct Overflow {
     /// The calculator's value, which the command left unchanged.
     pub value: i64,
 }
+// ANCHOR_END: calculator
 
+// ANCHOR: apply
 impl StateMachine for Calculator {
     type Command = Command;
     type Output = Result<i64, Overflow>;
@@ -41,7 +43,7 @@ impl StateMachine for Calculator {
         Ok(self.value)
     }
 }
-// ANCHOR_END: calculator
+// ANCHOR_END: apply
 
 // ANCHOR: test
 impl Calculator {

@@ -1,3 +1,4 @@
+// ANCHOR: options
 //! A node of the replicated calculator.
 
 pub mod calculator;
@@ -35,7 +36,9 @@ async fn main() -> ExitCode {
     }
     ExitCode::SUCCESS
 }
+// ANCHOR_END: options
 
+// ANCHOR: run
 async fn run(options: Options) -> Result<(), Box<dyn Error>> {
     let clients = TcpListener::bind(&options.http)
         .await
@@ -54,3 +57,4 @@ async fn run(options: Options) -> Result<(), Box<dyn Error>> {
         reason = node.stopped_because() => Err(reason.into()),
     }
 }
+// ANCHOR_END: run

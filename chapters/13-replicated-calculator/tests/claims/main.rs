@@ -6,3 +6,4 @@ mod demo;
 mod nodes;
 mod requests;
 mod retries;
+mod small;

@@ -33,6 +33,7 @@ async fn main() -> ExitCode {
     ExitCode::SUCCESS
 }
 
+// ANCHOR: run
 async fn run(options: Options) -> shell::Result<()> {
     let mut builder = Node::<store::Store>::open(options.directory).listen(options.listen);
     if let Some(member) = options.join {
@@ -51,3 +52,4 @@ async fn run(options: Options) -> shell::Result<()> {
     node.stop().await;
     Ok(())
 }
+// ANCHOR_END: run

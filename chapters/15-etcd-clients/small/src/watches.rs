@@ -39,21 +39,6 @@ impl Watches {
         self.send(response).await
     }
 
-    async fn poll_all(&mut self) -> Result<(), Status> {
-        let mut responses = Vec::new();
-        for (&id, watch) in &mut self.by_id {
-            let (events, revision) = watch.poll(&self.node).await?;
-            if !events.is_empty() {
-                let empty = response(&self.node, id, revision);
-                responses.push(WatchResponse { events, ..empty });
-            }
-        }
-        for response in responses {
-            self.send(response).await?;
-        }
-        Ok(())
-    }
-
     /// Waits while the client is slow.
     async fn send(&self, response: WatchResponse) -> Result<(), Status> {
         let sent = self.responses.send(Ok(response)).await;
@@ -69,6 +54,25 @@ fn response(node: &Node<Store>, watch_id: i64, revision: Revision) -> WatchRespo
     }
 }
 // ANCHOR_END: watches
+
+// ANCHOR: poll_all
+impl Watches {
+    async fn poll_all(&mut self) -> Result<(), Status> {
+        let mut responses = Vec::new();
+        for (&id, watch) in &mut self.by_id {
+            let (events, revision) = watch.poll(&self.node).await?;
+            if !events.is_empty() {
+                let empty = response(&self.node, id, revision);
+                responses.push(WatchResponse { events, ..empty });
+            }
+        }
+        for response in responses {
+            self.send(response).await?;
+        }
+        Ok(())
+    }
+}
+// ANCHOR_END: poll_all
 
 // ANCHOR: service
 pub(crate) struct WatchService(pub(crate) Node<Store>);
@@ -99,7 +103,6 @@ impl watch_server::Watch for WatchService {
 }
 // ANCHOR_END: service
 
-// ANCHOR: serve
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 impl Watches {
@@ -131,4 +134,3 @@ impl Watches {
         self.send(response).await
     }
 }
-// ANCHOR_END: serve

@@ -1,4 +1,5 @@
-//! Tests the `etcdctl` commands in chapter 15.
+//! Tests the `etcdctl` commands that chapter 15 sends to the complete server. `cargo book follow`
+//! runs those for the small one.
 
 use std::path::Path;
 use std::process::Command;
@@ -6,10 +7,6 @@ use std::process::Command;
 use harness::{Console, needs};
 
 use crate::programs::{Member, blocks, page};
-use crate::small::Server;
-
-/// The page uses the small server before this heading, and the complete one after it.
-const HEADING: &str = "\n## The complete server\n";
 
 #[test]
 fn etcdctl_prints_what_the_page_shows() {
@@ -17,12 +14,8 @@ fn etcdctl_prints_what_the_page_shows() {
         return;
     };
     let page = page("15-etcd-clients.md");
-    let (small, complete) = page.split_once(HEADING).expect("the page has the heading");
-    let directory = tempfile::tempdir().expect("a temporary directory");
-    let server = Server::start(directory.path(), None);
-    replay(&etcdctl, small, &server.clients);
     let member = Member::start();
-    replay(&etcdctl, complete, &member.address());
+    replay(&etcdctl, &page, &member.address());
 }
 
 /// Runs the `etcdctl` commands in `text`, and compares their output with the text.

@@ -256,3 +256,26 @@ async fn a_watch_resumes_after_its_server_is_killed() {
     let id = watches.create("a", 1).await;
     assert_eq!(watches.until(4).await, [(id, 2), (id, 3), (id, 4)]);
 }
+
+#[tokio::test]
+async fn a_server_that_restarts_alone_answers_serializable_reads() {
+    let root = tempfile::tempdir().unwrap();
+    let first = Server::start(&root.path().join("1"), None);
+    let second = Server::start(&root.path().join("2"), Some(&first));
+    drop((first, second));
+
+    // Without a leader, the server prints no address.
+    let clients = harness::free_address();
+    let mut command = Command::new(env!("CARGO_BIN_EXE_small-etcd"));
+    command.arg(root.path().join("1"));
+    command.arg(format!("--clients={clients}"));
+    let alone = Server {
+        _process: Console::start(command),
+        address: String::new(),
+        clients,
+    };
+    let mut stale = range("a", "", 0);
+    stale.serializable = true;
+    let read = async || alone.range(stale.clone()).await.ok();
+    harness::poll::until("a serializable read", read).await;
+}

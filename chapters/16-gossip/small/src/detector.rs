@@ -90,6 +90,7 @@ impl Detector {
     }
 }
 
+// ANCHOR: step
 impl Detector {
     /// Handles a message, and returns the message to send because of it.
     pub fn step(&mut self, message: &Message) -> Option<Message> {
@@ -129,6 +130,7 @@ impl Detector {
         }
     }
 }
+// ANCHOR_END: step
 
 // ANCHOR: tick
 impl Detector {

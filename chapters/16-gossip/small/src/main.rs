@@ -46,6 +46,7 @@ fn run(options: &Options, out: &mut impl Write) -> io::Result<()> {
     Ok(())
 }
 
+// ANCHOR: draw
 /// Draws one character for each node that `detector` knows.
 fn draw(detector: &Detector) -> String {
     let symbols = detector.view().map(|rumour| match rumour.state {
@@ -55,6 +56,7 @@ fn draw(detector: &Detector) -> String {
     });
     symbols.collect()
 }
+// ANCHOR_END: draw
 
 // ANCHOR: options
 /// Chapter 16: six nodes detect failures, in virtual time.

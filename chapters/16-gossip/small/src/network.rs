@@ -1,3 +1,4 @@
+// ANCHOR: network
 //! Runs small detectors in virtual time. The same seed always gives the same run.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -20,7 +21,9 @@ pub struct Network {
     pub in_flight: Vec<Message>,
     random: StdRng,
 }
+// ANCHOR_END: network
 
+// ANCHOR: tick
 impl Network {
     /// Creates the nodes 1 to `size`, which know each other.
     pub fn new(size: u64, seed: u64) -> Self {
@@ -52,3 +55,4 @@ impl Network {
         }
     }
 }
+// ANCHOR_END: tick
