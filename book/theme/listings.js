@@ -19,7 +19,7 @@
         }
         const code = span("");
         code.innerHTML = `${window.hljs.highlight(language, line.slice(1), true).value}\n`;
-        return span(KINDS[line[0]] ?? "", span("sign", `${line[0] ?? " "} `), code);
+        return span(KINDS[line[0]] ?? "", span("sign", line[0] ?? " "), code);
     };
 
     // The text that the copy button of a block copies.
