@@ -1,0 +1,31 @@
+//! A replicated system, built on the engine `raft-kernel`.
+
+pub mod node;
+pub mod show;
+pub mod state;
+
+use node::Node;
+use raft_kernel::Role;
+
+/// A result. Most errors are only ever printed, so their type does not matter.
+pub type Result<T, E = Box<dyn std::error::Error + Send + Sync>> = std::result::Result<T, E>;
+
+fn main() -> Result<()> {
+    let mut node = Node::new(1)?;
+    node.bootstrap(&[1])?;
+
+    if let Err(error) = node.propose(&[10]) {
+        println!("{error}");
+    }
+    while node.raft().role() != Role::Leader {
+        node.tick()?;
+        node.settle()?;
+    }
+
+    for number in [10, 20, 30] {
+        println!("propose {number}: {:?}", node.propose(&[number])?);
+    }
+    node.settle()?;
+    println!("{}", node.state());
+    Ok(())
+}

@@ -1,0 +1,94 @@
+//! A node: the engine, its storage and its state machine.
+
+use raft_kernel::{Config, Entry, MemoryStorage, NodeId, Payload, Proposed, RawNode};
+
+use super::state::State;
+use super::{Result, show};
+
+/// One member of the cluster.
+pub struct Node {
+    raft: RawNode<MemoryStorage>,
+    storage: MemoryStorage,
+    state: State,
+}
+
+impl Node {
+    /// Creates a node with an empty log.
+    pub fn new(id: NodeId) -> Result<Self> {
+        let storage = MemoryStorage::new();
+        let config = Config {
+            seed: 7,
+            pre_vote: false,
+            ..Config::new(id)
+        };
+        Ok(Node {
+            raft: RawNode::new(&config, storage.clone())?,
+            storage,
+            state: State::default(),
+        })
+    }
+}
+
+impl Node {
+    /// Creates a cluster. Call this on each of the voters.
+    pub fn bootstrap(&mut self, voters: &[NodeId]) -> Result<()> {
+        Ok(self.raft.bootstrap(voters.iter().map(|&id| (id, "")))?)
+    }
+
+    /// Advances the engine's clock.
+    pub fn tick(&mut self) -> Result<()> {
+        Ok(self.raft.tick()?)
+    }
+
+    /// Proposes a command. It may or may not be applied later.
+    pub fn propose(&mut self, command: &[u8]) -> Result<Proposed> {
+        Ok(self.raft.propose(command.to_vec())?)
+    }
+
+    /// Returns the engine, for questions such as the node's role.
+    pub fn raft(&self) -> &RawNode<MemoryStorage> {
+        &self.raft
+    }
+
+    /// Returns the state as of the last applied entry.
+    pub fn state(&self) -> &State {
+        &self.state
+    }
+}
+
+impl Node {
+    /// Handles one `Ready` after another, until the engine has no more work.
+    pub fn settle(&mut self) -> Result<()> {
+        while self.raft.has_ready() {
+            self.turn()?;
+        }
+        Ok(())
+    }
+
+    fn turn(&mut self) -> Result<()> {
+        let ready = self.raft.ready()?;
+        show::ready(&ready);
+
+        // Persist.
+        self.storage.append(&ready.append.entries)?;
+        if let Some(hard_state) = ready.append.hard_state {
+            self.storage.set_hard_state(hard_state);
+        }
+
+        // Apply.
+        for entry in &ready.apply.entries {
+            self.apply(entry)?;
+        }
+
+        Ok(self.raft.advance(ready)?)
+    }
+
+    fn apply(&mut self, entry: &Entry) -> Result<()> {
+        match &entry.payload {
+            Payload::Command(command) => self.state.add(command)?,
+            Payload::ConfChange(change) => drop(self.raft.apply_conf_change(change)?),
+            Payload::Empty => {}
+        }
+        Ok(())
+    }
+}

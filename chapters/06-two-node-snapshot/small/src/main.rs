@@ -1,0 +1,47 @@
+//! A replicated system, built on the engine `raft-kernel`.
+
+pub mod cluster;
+pub mod node;
+pub mod peers;
+pub mod show;
+pub mod state;
+pub mod threads;
+
+use cluster::Cluster;
+
+/// A result. Most errors are only ever printed, so their type does not matter.
+pub type Result<T, E = Box<dyn std::error::Error + Send + Sync>> = std::result::Result<T, E>;
+
+fn main() -> Result<()> {
+    match std::env::args().nth(1).as_deref() {
+        None => by_hand(),
+        Some("threads") => threads::demo(),
+        Some(other) => Err(format!("unknown argument: {other}").into()),
+    }
+}
+
+fn by_hand() -> Result<()> {
+    let mut cluster = Cluster::new(2)?;
+    cluster.bootstrap()?;
+    let one = cluster.node(1)?;
+    for number in 1..=10 {
+        one.propose(&[number])?;
+    }
+    one.settle()?;
+    one.compact(one.raft().status().applied)?;
+    one.propose(&[11])?;
+    one.propose(&[12])?;
+    cluster.deliver_all()?;
+
+    println!("Node 2 joins.");
+    cluster.node(1)?.add_voter(2)?;
+    while let Some(message) = cluster.next_message()? {
+        if message.body.name() == "InstallSnapshot" {
+            println!("The snapshot is lost, and a tick passes.");
+            break;
+        }
+        cluster.deliver(message)?;
+    }
+    cluster.node(1)?.tick()?;
+    cluster.deliver_all()
+}

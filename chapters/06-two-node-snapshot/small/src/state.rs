@@ -1,0 +1,39 @@
+//! The replicated state machine.
+
+use std::fmt;
+
+use super::Result;
+
+/// The state that all nodes compute from the log.
+#[derive(Debug, Default)]
+pub struct State {
+    commands: Vec<u8>,
+}
+
+impl State {
+    /// Applies a command.
+    pub fn add(&mut self, command: &[u8]) -> Result<()> {
+        let [byte] = command.try_into()?;
+        self.commands.push(byte);
+        Ok(())
+    }
+}
+
+impl fmt::Display for State {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "commands {:?}", self.commands)
+    }
+}
+
+impl State {
+    /// Returns the state as bytes.
+    pub fn snapshot(&self) -> Vec<u8> {
+        self.commands.clone()
+    }
+
+    /// Rebuilds a state from the bytes of a snapshot.
+    pub fn restore(bytes: &[u8]) -> Result<Self> {
+        let commands = bytes.to_vec();
+        Ok(State { commands })
+    }
+}

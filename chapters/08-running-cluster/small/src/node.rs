@@ -1,0 +1,184 @@
+//! A node: the engine, its storage and its state machine.
+
+use raft_kernel::{Change, ConfChange, Message, Storage};
+use raft_kernel::{ConfState, Index, MessageBody, Snapshot, SnapshotOutcome};
+use raft_kernel::{Config, Entry, MemoryStorage, NodeId, Payload, Proposed, RawNode};
+
+use super::Result;
+use super::peers::Peers;
+use super::state::State;
+
+/// The number of applied entries between two snapshots.
+const SNAPSHOT_EVERY: u64 = 10;
+
+/// One member of the cluster.
+pub struct Node {
+    raft: RawNode<MemoryStorage>,
+    storage: MemoryStorage,
+    state: State,
+    /// The configuration as of the last applied entry.
+    conf_state: ConfState,
+    peers: Peers,
+}
+
+impl Node {
+    /// Creates a node with an empty log.
+    pub fn new(id: NodeId, peers: Peers) -> Result<Self> {
+        Node::start(id, MemoryStorage::new(), peers)
+    }
+
+    /// Simulates a crash: forgets everything that is not in the storage.
+    pub fn restart(&mut self) -> Result<()> {
+        *self = Node::start(self.raft.id(), self.storage.clone(), self.peers.clone())?;
+        Ok(())
+    }
+
+    fn start(id: NodeId, storage: MemoryStorage, peers: Peers) -> Result<Self> {
+        let snapshot = storage.snapshot()?;
+        let mut state = State::default();
+        if !snapshot.is_empty() {
+            state = State::restore(&snapshot.data)?;
+        }
+        let config = Config {
+            seed: 7,
+            forward_proposals: false,
+            ..Config::new(id)
+        };
+        Ok(Node {
+            raft: RawNode::new(&config, storage.clone())?,
+            storage,
+            state,
+            conf_state: snapshot.conf_state,
+            peers,
+        })
+    }
+}
+
+impl Node {
+    /// Creates a cluster. Call this on each of the voters.
+    pub fn bootstrap(&mut self, voters: &[NodeId]) -> Result<()> {
+        Ok(self.raft.bootstrap(voters.iter().map(|&id| (id, "")))?)
+    }
+
+    /// Advances the engine's clock.
+    pub fn tick(&mut self) -> Result<()> {
+        Ok(self.raft.tick()?)
+    }
+
+    /// Proposes a command. It may or may not be applied later.
+    pub fn propose(&mut self, command: &[u8]) -> Result<Proposed> {
+        Ok(self.raft.propose(command.to_vec())?)
+    }
+
+    /// Returns the engine, for questions such as the node's role.
+    pub fn raft(&self) -> &RawNode<MemoryStorage> {
+        &self.raft
+    }
+
+    /// Returns the state as of the last applied entry.
+    pub fn state(&self) -> &State {
+        &self.state
+    }
+}
+
+impl Node {
+    /// Handles one `Ready` after another, until the engine has no more work.
+    pub fn settle(&mut self) -> Result<()> {
+        while self.raft.has_ready() {
+            self.turn()?;
+        }
+        Ok(())
+    }
+
+    fn turn(&mut self) -> Result<()> {
+        let mut ready = self.raft.ready()?;
+
+        // Persist: the snapshot, then the entries after it, then the hard state.
+        if let Some(snapshot) = &ready.append.snapshot {
+            self.install(snapshot)?;
+        }
+        self.storage.append(&ready.append.entries)?;
+        if let Some(hard_state) = ready.append.hard_state {
+            self.storage.set_hard_state(hard_state);
+        }
+
+        // Send.
+        for message in ready.take_messages() {
+            self.send(message);
+        }
+
+        // Apply.
+        for entry in &ready.apply.entries {
+            self.apply(entry)?;
+            self.compact(entry.index)?;
+        }
+
+        Ok(self.raft.advance(ready)?)
+    }
+
+    fn apply(&mut self, entry: &Entry) -> Result<()> {
+        match &entry.payload {
+            Payload::Command(command) => self.state.add(command)?,
+            Payload::ConfChange(change) => self.conf_state = self.raft.apply_conf_change(change)?,
+            Payload::Empty => {}
+        }
+        Ok(())
+    }
+}
+
+impl Node {
+    fn send(&mut self, message: Message) {
+        let to = message.to;
+        let is_snapshot = matches!(message.body, MessageBody::InstallSnapshot { .. });
+        let mut outcome = SnapshotOutcome::Arrived;
+        if !self.peers.send(message) {
+            self.raft.report_unreachable(to);
+            outcome = SnapshotOutcome::Failed;
+        }
+        if is_snapshot {
+            self.raft.report_snapshot(to, outcome);
+        }
+    }
+
+    /// Passes a message from another node to the engine.
+    pub fn step(&mut self, message: Message) -> Result<()> {
+        match self.raft.step(message) {
+            Err(error) if error.is_fatal() => return Err(error.into()),
+            Err(error) => eprintln!("ignored a message: {error}"),
+            Ok(()) => {}
+        }
+        Ok(())
+    }
+
+    /// Proposes to make another node a voter.
+    pub fn add_voter(&mut self, id: NodeId) -> Result<Proposed> {
+        let change = ConfChange::single(Change::AddVoter(id));
+        Ok(self.raft.propose_conf_change(change)?)
+    }
+
+    /// Describes the node in one line.
+    pub fn status(&self) -> Result<String> {
+        let (id, role, state) = (self.raft.id(), self.raft.role(), &self.state);
+        let log = self.storage.first_index()?..=self.storage.last_index()?;
+        Ok(format!("node {id}: {role}, log {log:?}, {state}"))
+    }
+}
+
+impl Node {
+    /// Replaces the log and the state machine with a snapshot from the leader.
+    fn install(&mut self, snapshot: &Snapshot) -> Result<()> {
+        self.state = State::restore(&snapshot.data)?;
+        self.conf_state = snapshot.conf_state.clone();
+        Ok(self.storage.apply_snapshot(snapshot.clone())?)
+    }
+
+    /// Takes a snapshot if it is due, and discards the entries that it covers.
+    fn compact(&mut self, applied: Index) -> Result<()> {
+        if !applied.is_multiple_of(SNAPSHOT_EVERY) {
+            return Ok(());
+        }
+        let (conf_state, data) = (self.conf_state.clone(), self.state.snapshot());
+        self.storage.create_snapshot(applied, conf_state, data)?;
+        Ok(self.storage.compact(applied)?)
+    }
+}

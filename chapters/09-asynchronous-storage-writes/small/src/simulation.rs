@@ -1,0 +1,102 @@
+//! Runs three nodes in virtual time. A seed determines every fault.
+
+use raft_kernel::{Message, NodeId, Role};
+use rand::rngs::Xoshiro256PlusPlus;
+use rand::seq::SliceRandom;
+use rand::{RngExt, SeedableRng};
+
+use super::Result;
+use super::checker::Checker;
+use super::cluster::Cluster;
+
+const NODES: [NodeId; 3] = [1, 2, 3];
+
+struct Simulation {
+    cluster: Cluster,
+    random: Xoshiro256PlusPlus,
+    in_flight: Vec<Message>,
+    has_faults: bool,
+}
+
+impl Simulation {
+    /// Decides whether a fault with this probability happens now.
+    fn fault(&mut self, probability: f64) -> bool {
+        self.has_faults && self.random.random_bool(probability)
+    }
+}
+
+impl Simulation {
+    fn round(&mut self) -> Result<()> {
+        self.cluster.stalled = NODES.into_iter().filter(|_| self.fault(0.5)).collect();
+        for id in NODES {
+            if self.fault(0.02) {
+                self.cluster.node(id)?.restart()?;
+                self.cluster.node(id)?.settle()?;
+            }
+            let node = self.cluster.node(id)?;
+            node.tick()?;
+            if self.has_faults && node.raft().role() == Role::Leader {
+                node.propose(&self.random.random_range(1..1000_u64).to_le_bytes())?;
+            }
+        }
+
+        let mut messages = std::mem::take(&mut self.in_flight);
+        messages.shuffle(&mut self.random);
+        for message in messages {
+            if self.fault(0.25) {
+                continue;
+            }
+            if self.fault(0.3) {
+                self.in_flight.push(message);
+            } else {
+                self.cluster.node(message.to)?.step(message)?;
+            }
+        }
+
+        while let Some(message) = self.cluster.next_message()? {
+            self.in_flight.push(message);
+        }
+        Ok(())
+    }
+}
+
+/// Runs the simulation for a seed, and returns a description of each node at the end.
+pub fn run(seed: u64) -> Result<Vec<String>> {
+    let mut simulation = Simulation {
+        cluster: Cluster::new(3)?,
+        random: Xoshiro256PlusPlus::seed_from_u64(seed),
+        in_flight: Vec::new(),
+        has_faults: false,
+    };
+    for id in NODES {
+        simulation.cluster.node(id)?.bootstrap(&NODES)?;
+    }
+    let mut checker = Checker::default();
+    for round in 0..=300 {
+        simulation.has_faults = (1..=200).contains(&round);
+        simulation.round()?;
+        for id in NODES {
+            let result = checker.check(simulation.cluster.node(id)?);
+            result.map_err(|why| format!("round {round}: {why}"))?;
+        }
+    }
+    for id in NODES {
+        checker.check_caught_up(simulation.cluster.node(id)?)?;
+    }
+    let status = |id| simulation.cluster.node(id)?.status();
+    NODES.into_iter().map(status).collect()
+}
+
+/// Runs a thousand seeds, and reports the first one that fails.
+pub fn search() -> Result<()> {
+    let seeds = 1..=1000;
+    let mut failures = seeds.filter_map(|seed| Some((seed, run(seed).err()?)));
+    let Some((seed, why)) = failures.next() else {
+        println!("all seeds have passed");
+        return Ok(());
+    };
+    let count = 1 + failures.count();
+    println!("seed {seed}: {why}");
+    println!("to replay: cargo run -q -- {seed}");
+    Err(format!("{count} of 1000 seeds have failed").into())
+}
