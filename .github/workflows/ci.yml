@@ -26,10 +26,6 @@ env:
     ${{ github.event_name == 'pull_request' && format('--since {0}', github.event.pull_request.base.sha)
     || github.event_name != 'push' && '--all' || '' }}
 
-defaults:
-  run:
-    shell: bash
-
 jobs:
   plan:
     runs-on: ubuntu-latest
@@ -41,6 +37,7 @@ jobs:
         with:
           fetch-depth: 0
       - id: list
+        shell: bash
         run: |
           read -ra options <<<"$OPTIONS"
           lanes=$(bash .ci/run --list "${options[@]}" | jq -Rnc '[inputs]')
@@ -102,6 +99,7 @@ jobs:
         with:
           init-shell: none
       - name: Run the lane
+        shell: bash
         env:
           LANE: ${{ matrix.lane }}
         run: |
