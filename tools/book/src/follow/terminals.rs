@@ -141,13 +141,12 @@ impl<'a> Terminals<'a> {
 
 fn expectation(run: Run, exchange: &Exchange, next: Option<&Exchange>) -> Expectation {
     let ending = match (&exchange.input, next.map(|it| &it.input)) {
-        (Input::Key(_), Some(Input::Command(_))) => Ending::Prompt,
         (Input::Command(_), Some(Input::Command(_))) => Ending::Exit(0),
         (_, Some(Input::Line(_) | Input::Key(_))) => Ending::KeepsRunning,
         (_, None) if run.running => Ending::KeepsRunning,
         (Input::Command(_), None) => Ending::Exit(run.exit.into()),
         (_, None) if run.exit != 0 => Ending::Exit(run.exit.into()),
-        (Input::Key(_), None) => Ending::Prompt,
+        (Input::Key(_), _) => Ending::Prompt,
         _ => Ending::Unspecified,
     };
     Expectation {

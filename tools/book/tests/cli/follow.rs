@@ -230,7 +230,9 @@ fn a_copy_of_the_crate_is_edited_and_compiled_apart_from_the_original() {
 
 #[test]
 fn terminals_take_keys_typed_lines_and_signals() {
-    let tutorial = Tutorial::with_terminals(
+    // Only this test's processes have this number in their command line.
+    let seconds = format!("600.{}", std::process::id());
+    let tutorial = Tutorial::with_terminals(&format!(
         r#"
 ```console,terminal=1,running
 $ sh -c 'echo ready; while printf "> "; read x; do echo "got $x"; echo $x > last; done'
@@ -253,18 +255,18 @@ got two
 ```
 ```console,terminal=1,running
 ^C
-$ sleep 600
+$ sleep {seconds}
 ```
 ```console,terminal=2
-$ pkill -9 -f 'sleep 600'
+$ pkill -9 -f 'sleep {seconds}$'
 ```
 ```console,terminal=1,repository,exit=1
 $ test -d engine
 $ test -e chapters/01-first/small
 ```
-"#,
-    );
-    let mut bystander = Command::new("sleep").arg("600").spawn().unwrap();
+"#
+    ));
+    let mut bystander = Command::new("sleep").arg(seconds).spawn().unwrap();
     let said = tutorial.follow(&["--page", "02-"]);
     let was_spared = bystander.try_wait().unwrap().is_none();
     bystander.kill().unwrap();
