@@ -2,4 +2,5 @@
 //! longer than running the tests.
 
 mod election;
+mod small;
 mod story;

@@ -2,5 +2,6 @@
 //! longer than running the tests.
 
 mod proposals;
+mod small;
 mod story;
 mod subject;

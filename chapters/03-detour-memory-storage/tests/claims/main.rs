@@ -7,6 +7,7 @@ mod handles;
 mod naive_model;
 mod pictures;
 mod reading;
+mod small;
 mod snapshots;
 
 use std::convert::Infallible;

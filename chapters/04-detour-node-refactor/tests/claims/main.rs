@@ -5,4 +5,5 @@
 mod subject;
 
 mod proposals;
+mod small;
 mod story;

@@ -11,5 +11,6 @@ mod newcomer;
 mod nodes;
 mod proposals;
 mod restart;
+mod small;
 mod story;
 mod threads;

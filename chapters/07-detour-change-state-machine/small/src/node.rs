@@ -76,6 +76,7 @@ impl Node {
         Ok(())
     }
 
+    // ANCHOR: turn
     fn turn(&mut self) -> Result<()> {
         let mut ready = self.raft.ready()?;
 
@@ -101,6 +102,7 @@ impl Node {
 
         Ok(self.raft.advance(ready)?)
     }
+    // ANCHOR_END: turn
 
     fn apply(&mut self, entry: &Entry) -> Result<()> {
         match &entry.payload {

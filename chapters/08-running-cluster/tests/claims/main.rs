@@ -4,4 +4,5 @@
 mod broken;
 mod safety;
 mod seeds;
+mod small;
 mod story;

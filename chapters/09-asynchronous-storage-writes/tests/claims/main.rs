@@ -12,6 +12,7 @@ mod overlap;
 mod promises;
 mod queues;
 mod restart;
+mod small;
 mod stopping;
 mod story;
 mod written;
