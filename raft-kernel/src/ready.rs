@@ -42,8 +42,8 @@ pub struct Ready {
 }
 
 impl Ready {
-    /// Removes and returns all messages to other nodes. Call this only after persisting `append`,
-    /// because some of the messages depend on that write.
+    /// Returns all messages to other nodes. Call this only after persisting `append`, because some
+    /// of the messages depend on that write. A second call returns those messages again.
     pub fn take_messages(&mut self) -> impl Iterator<Item = Message> {
         self.messages
             .drain(..)
