@@ -7,8 +7,9 @@
 use std::collections::BTreeMap;
 use std::fmt::{Debug, Write};
 
-use raft_kv_server::lease::{LeaseCommand, LeaseOutput};
-use raft_kv_server::state::{Change, Command, Output, RecordUpdate, RecordUpdateResult};
+use raft_kv_server::state::{
+    Change, Command, LeaseCommand, LeaseOutput, Output, RecordUpdate, RecordUpdateResult,
+};
 use raft_kv_store::api::{
     self, Answer, Compare, Delete, Error, Found, KeyValue, Keys, Operation, Outcome, Property, Put,
     Range, Relation, SortBy, Txn,
