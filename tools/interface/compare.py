@@ -5,6 +5,7 @@ workspace. Every public path of OLD must exist in NEW, and its item must keep it
 may move to another module or crate, as long as a re-export or a type alias stays behind.
 """
 
+import gc
 import sys
 from pathlib import Path
 
@@ -84,6 +85,8 @@ class Comparison:
 def main() -> int:
     if len(sys.argv) < 4:
         sys.exit(f"usage: {sys.argv[0]} OLD NEW CRATE...")
+    # The JSON has millions of objects and no garbage, so collecting only takes time.
+    gc.disable()
     old, new = (Workspace(Path(directory)) for directory in sys.argv[1:3])
     crates = [name.replace("-", "_") for name in sys.argv[3:]]
     for crate in crates:
