@@ -3,6 +3,7 @@
 mod tiny;
 
 use std::fs::{self, File};
+#[cfg(unix)]
 use std::process::{Command, Stdio};
 #[cfg(unix)]
 use std::time::{Duration, Instant};

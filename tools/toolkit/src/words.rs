@@ -9,6 +9,7 @@ const WIDTH: usize = 84;
 /// does not go to a terminal, and on Windows.
 pub fn columns() -> usize {
     const MIN: usize = 80;
+    #[cfg(unix)]
     const MAX: usize = 120;
     #[cfg(unix)]
     if let Ok(size) = rustix::termios::tcgetwinsize(std::io::stdout()) {

@@ -1,8 +1,11 @@
 //! Three real processes, controlled through their prompts.
 
+#[cfg(unix)]
 use std::time::Duration;
 
-use crate::support::process::{a_second, run};
+#[cfg(unix)]
+use crate::support::process::a_second;
+use crate::support::process::run;
 use crate::support::{Node, listening, program};
 use serde_json::json;
 

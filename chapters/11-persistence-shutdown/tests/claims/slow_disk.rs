@@ -1,5 +1,6 @@
 //! Slow disks and disks that hang.
 
+#[cfg(unix)]
 use std::process::Command;
 use std::sync::{Arc, Condvar, Mutex};
 use std::thread;
@@ -20,6 +21,7 @@ use raft_kernel::{AppendWork, ConfState, Index, MemoryStorage, NodeId};
 use tempfile::TempDir;
 use tokio::task::block_in_place;
 
+#[cfg(unix)]
 use crate::support::Site;
 use crate::support::cluster::{Cluster, join, settings};
 

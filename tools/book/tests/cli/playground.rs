@@ -1,6 +1,8 @@
 //! The playground: its place in the page, and its files in the site.
 
-use crate::fixture::{Book, Said};
+use crate::fixture::Book;
+#[cfg(unix)]
+use crate::fixture::Said;
 
 const PAGE: &str = "# Page\n\n{{#playground}}\n\nAfter it.\n";
 

@@ -2,10 +2,14 @@
 
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::{Ipv4Addr, TcpListener, TcpStream};
-use std::process::{Child, ChildStdout, Command, Stdio};
+#[cfg(unix)]
+use std::process::Command;
+use std::process::{Child, ChildStdout, Stdio};
 use std::time::Duration;
 
-use crate::fixture::{Book, Said};
+use crate::fixture::Book;
+#[cfg(unix)]
+use crate::fixture::Said;
 
 /// Longer than any step of these tests takes.
 const TIMEOUT: Duration = Duration::from_secs(60);

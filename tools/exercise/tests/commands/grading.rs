@@ -2,8 +2,11 @@
 //! them, and an answer that crashes or never ends does not stop the grading.
 
 use std::fs;
+#[cfg(unix)]
 use std::path::Path;
-use std::time::{Duration, Instant};
+use std::time::Duration;
+#[cfg(unix)]
+use std::time::Instant;
 
 #[cfg(unix)]
 use rustix::process::{Pid, test_kill_process};
