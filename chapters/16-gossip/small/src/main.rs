@@ -46,7 +46,6 @@ fn run(options: &Options, out: &mut impl Write) -> io::Result<()> {
     Ok(())
 }
 
-// ANCHOR: draw
 /// Draws one character for each node that `detector` knows.
 fn draw(detector: &Detector) -> String {
     let symbols = detector.view().map(|rumour| match rumour.state {
@@ -56,7 +55,6 @@ fn draw(detector: &Detector) -> String {
     });
     symbols.collect()
 }
-// ANCHOR_END: draw
 
 // ANCHOR: options
 /// Chapter 16: six nodes detect failures, in virtual time.
