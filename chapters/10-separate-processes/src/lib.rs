@@ -4,7 +4,7 @@
 //! other modules belong to the complete program, which is in the folder `complete`.
 
 // The exercises and the tests use the small program as a library.
-#[path = "small/main.rs"]
+#[path = "../small/src/main.rs"]
 pub mod small;
 
 pub use ch10_separate_processes_complete::*;

@@ -62,6 +62,15 @@ fn a_node_that_has_lost_its_memory_cannot_use_its_id_again() {
     assert!(code == 1 && text.contains("id 3 is taken"), "{text}");
 }
 
+#[test]
+fn a_new_node_cannot_take_the_address_of_a_voter() {
+    let mut nodes = cluster();
+    let address = nodes.remove(2).address.clone();
+    SMALL.sum(&nodes[0]);
+    let (code, text) = SMALL.run(&["join", &address, "--id", "4", "--via", &nodes[0].address]);
+    assert!(code == 1 && text.contains("belongs to node 3"), "{text}");
+}
+
 #[tokio::test]
 async fn a_join_can_be_repeated_even_if_the_cluster_now_waits_for_the_new_node() {
     let one = SMALL.start(&["bootstrap", &any_address()]);

@@ -105,6 +105,25 @@ fn a_node_that_has_lost_its_file_cannot_use_its_id_again() {
 }
 
 #[test]
+fn a_refused_node_is_told_how_to_try_again() {
+    let data = Data::new();
+    let mut nodes = data.cluster(3);
+    let address = nodes.remove(2).address.clone();
+    SMALL.sum(&nodes[0]);
+    let (directory, via) = (data.of(4), &nodes[0].address);
+    let join = ["join", &address, &directory, "--id", "4", "--via", via];
+    let (_, refusal) = SMALL.run(&join);
+    assert!(refusal.contains("belongs to node 3"), "{refusal}");
+    for text in [refusal, SMALL.run(&["restart", &directory]).1] {
+        assert!(text.contains("delete its directory"), "{text}");
+    }
+    fs::remove_dir_all(&directory).expect("a directory");
+    // The removal frees the address.
+    remove(&nodes[0], 3);
+    SMALL.until(&SMALL.join(&join), "voters [1, 2, 4]");
+}
+
+#[test]
 fn the_last_member_does_not_wait_for_one_that_has_left() {
     let data = Data::new();
     let nodes = data.cluster(2);

@@ -4,7 +4,7 @@
 //! other modules belong to the complete program, which is in the folder `complete`.
 
 // The exercises and the tests use the small program as a library.
-#[path = "small/main.rs"]
+#[path = "../small/src/main.rs"]
 pub mod small;
 
 pub use ch12_write_ahead_log_complete::*;

@@ -74,6 +74,17 @@ fn damage_before_the_last_record_is_reported_and_left_as_it_is() {
     assert_eq!(fs::read(data.file(1)).expect("a file"), log);
 }
 
+/// The limit that the chapter states.
+#[test]
+fn a_torn_record_that_contains_a_valid_one_is_taken_for_damage() {
+    let data = Data::new();
+    let one = data.bootstrap();
+    SMALL.add(&one, 558_161_692);
+    let log = fs::read(data.file(1)).expect("a file");
+    let (_, end) = scan(&log[..log.len() - 3]);
+    assert!(matches!(end, End::Damaged(_)), "{end:?}");
+}
+
 #[test]
 fn a_later_record_replaces_the_entries_of_an_earlier_one() {
     let update = |term, indexes: &[u64]| {
