@@ -151,7 +151,8 @@ fn three_nodes(root: &Path) -> Vec<Shell> {
 fn the_shell_prints_what_the_page_shows() {
     let page = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../book/src/14-key-value-store.md");
     let page = std::fs::read_to_string(page).unwrap().replace('\r', "");
-    let (before, after) = page.split_once("$ rm -r data\n$ cargo run").unwrap();
+    // The reader empties the store in that section.
+    let (before, after) = page.split_once("\n## Transactions\n").unwrap();
     replay(before);
     replay(after);
 }
