@@ -4,9 +4,8 @@
 use std::fs;
 #[cfg(unix)]
 use std::path::Path;
-use std::time::Duration;
 #[cfg(unix)]
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 #[cfg(unix)]
 use rustix::process::{Pid, test_kill_process};
@@ -16,6 +15,7 @@ use crate::assert_says;
 use crate::tiny::{FILE, RIGHT, Tiny, WRONG};
 
 /// Much longer than any successful step of these tests takes.
+#[cfg(unix)]
 const TIMEOUT: Duration = Duration::from_secs(120);
 
 /// Writes submissions. Each is a path relative to the class folder, and the file's contents.
