@@ -105,6 +105,11 @@ impl Node {
             self.send(message);
         }
 
+        // Invalid bytes must not replace a valid log.
+        if let Some(snapshot) = &ready.append.snapshot {
+            State::restore(&snapshot.data)?;
+        }
+
         // Persist, but not now.
         if !ready.append.is_empty() {
             self.writes.push_back(ready.append);
