@@ -3,13 +3,30 @@
 OLD and NEW are directories with rustdoc's JSON for the crates and for their dependencies in the
 workspace. Every public path of OLD must exist in NEW, and its item must keep its contract. An item
 may move to another module or crate, as long as a re-export or a type alias stays behind.
+
+These changes can break users, and are not reported:
+- The rules of a macro change.
+- A future or an `impl Trait` result loses an auto trait that its signature does not name.
+  raft-kv/tests/release/interface.rs checks `Send` for the products. Nothing checks the other auto
+  traits, or the chapters' crates.
+- A type of a third-party crate in a signature comes from a new major version of that crate.
+- Lifetimes other than `'static` are related differently, as when a result borrows another argument.
+- A generic struct becomes unsized for some of its arguments only.
+- An enum becomes a type alias, through which its variants cannot be imported.
+- A `#[non_exhaustive]` enum without `repr` or explicit numbers casts to other numbers, or to none.
+- The value of a constant, the layout of a type, or any behavior changes.
+
+These are reported, although they are usually harmless:
+- A type or a trait gets a new parameter with a default.
+- A part of a result promises more, as from `Option<&str>` to `Option<&'static str>`.
+- An argument no longer needs to be `'static`, or a `use<…>` bound gets shorter.
 """
 
 import gc
 import sys
 from pathlib import Path
 
-from contract import Contract
+from contract import Contract, has_constructor
 from rustdoc import Foreign, Item, Name, Workspace
 from signatures import Scope
 
@@ -65,6 +82,8 @@ class Comparison:
             if new is None:
                 found.append(f"{path} is gone")
                 gone += (f"{path}::",)
+            elif new != self.new.public[name] and isinstance(old, Item) and has_constructor(old):
+                found.append(f"{path} is now a type alias, which is no constructor")
             elif (old, new) not in compared:
                 compared.add((old, new))
                 found += [f"{path}{part} {reason}" for part, reason in self._compare(old, new)]

@@ -45,12 +45,15 @@ class Contract:
             self._bounds(part, it["generics"], scope)
         match item.kind:
             case "function":
-                guarantees.add(scope.function(it))
+                guarantees.add(scope.call(it))
+                guarantees.update(f"returns {result}" for result in scope.results(it))
                 if it["header"]["is_const"]:
                     guarantees.add("const")
             case "constant" | "static" | "assoc_const":
                 # The lifetime in the type of a constant is `'static`, whether written or not.
                 guarantees.add(scope.type(it["type"]).replace("'static ", ""))
+                if item.kind == "static":
+                    guarantees.add("mutable" if it["is_mutable"] else "immutable")
             case "assoc_type":
                 guarantees.add(f"bounds: {' + '.join(scope.bounds(it['bounds']))}")
                 if it["type"]:
@@ -100,9 +103,25 @@ class Contract:
             if is_exhaustive(item):
                 names = ", ".join(sorted(one.name for one in variants))
                 self.guarantees[""].add(f"has only the variants {names}")
-            if all(one.inner["kind"] == "plain" for one in variants):
+            # An enum that announces more variants promises numbers only if it mentions them.
+            is_numbered = any("repr" in attribute for attribute in item.json["attrs"]) or any(
+                one.inner["discriminant"] for one in variants
+            )
+            is_plain = all(one.inner["kind"] == "plain" for one in variants)
+            if is_plain and (is_exhaustive(item) or is_numbered):
                 self._discriminants(variants)
-        self._implementations(item.children(item.inner["impls"]), scope)
+        has_public_fields = any("." in part for part in self.guarantees)
+        blocks = item.children(item.inner["impls"])
+        traits = {
+            "!" * block.inner["is_negative"] + scope.path(block.inner["trait"])
+            for block in blocks
+            if block.inner["trait"] and not block.inner["blanket_impl"]
+        }
+        if has_public_fields and "core::ops::drop::Drop" not in traits:
+            self.guarantees[""].add("has no Drop, so its fields can be moved out")
+        if "!core::marker::Sized" not in traits:
+            self.guarantees[""].add("is Sized")
+        self._implementations(blocks, scope)
 
     def _discriminants(self, variants: list[Item]) -> None:
         value = -1
@@ -130,6 +149,7 @@ class Contract:
         self._parameters(item, scope)
         supertraits = " + ".join(scope.bounds(item.inner["bounds"]))
         self.guarantees[""].add(f"supertraits: {supertraits}")
+        self.guarantees[""].add(f"{'un' * item.inner['is_unsafe']}safe to implement")
         if item.inner["is_dyn_compatible"]:
             self.guarantees[""].add("can be used with dyn")
         for member in item.children(item.inner["items"]):
@@ -137,6 +157,9 @@ class Contract:
             self._item(part, member, scope)
             # An implementation repeats the bounds, so they must not be relaxed either.
             self.guarantees[part] |= self.demands.pop(part, set())
+            # Nor may the result promise more, because the implementations would have to keep that.
+            if member.kind == "function":
+                self.guarantees[part].add(scope.with_generics(it["generics"]).function(it))
             has_default = (
                 it.get("has_body")
                 or it.get("value")
@@ -177,6 +200,14 @@ class Contract:
         for member in block.children(block.inner["items"]):
             if member.kind == "assoc_type":
                 self.guarantees[part].add(f"{member.name} = {scope.type(member.inner['type'])}")
+
+
+def has_constructor(item: Item) -> bool:
+    """Whether users can write `S(…)` or `S`, as a value or as a pattern."""
+    if item.kind != "struct" or not is_exhaustive(item):
+        return False
+    shape, fields = variant(item.inner["kind"])
+    return shape == "unit" or (shape == "tuple" and None not in fields)
 
 
 def is_exhaustive(item: Item) -> bool:

@@ -1,9 +1,10 @@
 """Writes types and signatures in a form that changes only if their meaning does.
 
-Type aliases and `Self` are expanded, type parameters are numbered, and the names of arguments and
-lifetimes are left out.
+Type aliases and `Self` are expanded, type parameters are numbered, and the names of arguments are
+left out. Of a lifetime, it only matters whether it is `'static`.
 """
 
+import re
 from dataclasses import dataclass, field, replace
 
 from rustdoc import Crate, Foreign, Item, Json, Workspace, variant
@@ -32,7 +33,11 @@ class Scope:
     def name(self, item: Item | Foreign) -> str:
         return item.path if isinstance(item, Foreign) else self.names.get(item, item.name)
 
-    def type(self, type: Json) -> str:
+    def lifetime(self, name: str | None) -> str:
+        return "'static" if name and self.parameters.get(name, name) == "'static" else "'_"
+
+    def type(self, type: Json, implied: str = "'static") -> str:
+        """`implied` is the lifetime that a `dyn Trait` has in this place, unless it names one."""
         if type is None:
             return "()"
         kind, it = variant(type)
@@ -52,8 +57,9 @@ class Scope:
             case "array":
                 return f"[{self.type(it['type'])}; {self.parameters.get(it['len'], it['len'])}]"
             case "borrowed_ref":
-                lifetime = "'static " * (it["lifetime"] == "'static")
-                return f"&{lifetime}{'mut ' * it['is_mutable']}{self.type(it['type'])}"
+                lifetime = self.lifetime(it["lifetime"])
+                qualifiers = "'static " * (lifetime == "'static") + "mut " * it["is_mutable"]
+                return f"&{qualifiers}{self.type(it['type'], lifetime)}"
             case "raw_pointer":
                 return f"*{'mut' if it['is_mutable'] else 'const'} {self.type(it['type'])}"
             case "function_pointer":
@@ -61,7 +67,10 @@ class Scope:
             case "impl_trait":
                 return f"impl {' + '.join(self.bounds(it))}"
             case "dyn_trait":
-                return f"dyn {' + '.join(sorted(self.path(one['trait']) for one in it['traits']))}"
+                bounds = sorted(self.path(one["trait"]) for one in it["traits"])
+                if it["lifetime"] and self.lifetime(it["lifetime"]) != implied:
+                    bounds.append(self.lifetime(it["lifetime"]))
+                return f"dyn {' + '.join(bounds)}"
             case "qualified_path":
                 return f"{self.type(it['self_type'])}::{it['name']}{self.arguments(it['args'])}"
         raise ValueError(f"rustdoc wrote an unknown kind of type: {kind}")
@@ -70,8 +79,12 @@ class Scope:
         item = self.workspace.resolve(self.crate, path["id"])
         if isinstance(item, Foreign) or item.kind != "type_alias":
             return self.name(item) + self.arguments(path["args"])
-        given = self._positional(path["args"]["angle_bracketed"]) if path["args"] else []
-        alias = replace(self, crate=item.crate, parameters={})
+        arguments = path["args"]["angle_bracketed"] if path["args"] else {"args": []}
+        given = self._positional(arguments)
+        # Lifetime parameters come first, and their arguments can be left out.
+        names = [parameter["name"] for parameter in item.inner["generics"]["params"]]
+        lifetimes = dict(zip(names, self._lifetimes(arguments), strict=False))
+        alias = replace(self, crate=item.crate, parameters=lifetimes)
         for position, parameter in enumerate(type_parameters(item.inner["generics"])):
             is_given = position < len(given)
             value = given[position] if is_given else alias.default(parameter)
@@ -90,8 +103,14 @@ class Scope:
         kind, it = variant(arguments)
         if kind == "parenthesized":
             return f"({', '.join(map(self.type, it['inputs']))}) -> {self.type(it['output'])}"
-        texts = self._positional(it) + sorted(map(self._constraint, it["constraints"]))
+        texts = self._lifetimes(it) + self._positional(it)
+        texts += sorted(map(self._constraint, it["constraints"]))
         return f"<{', '.join(texts)}>" if texts else ""
+
+    def _lifetimes(self, arguments: Json) -> list[str]:
+        texts = [self.lifetime(it) for k, it in map(variant, arguments["args"]) if k == "lifetime"]
+        # `Line` and `Line<'_>` are the same type.
+        return texts if "'static" in texts else []
 
     def _positional(self, arguments: Json) -> list[str]:
         return [self._term(one) for one in arguments["args"] if variant(one)[0] != "lifetime"]
@@ -113,6 +132,9 @@ class Scope:
         for kind, it in map(variant, bounds):
             if kind == "trait_bound":
                 texts.append("?" * (it["modifier"] == "maybe") + self.path(it["trait"]))
+            elif kind == "use":
+                captured = (self.parameters.get(name, "'_") for _, name in map(variant, it))
+                texts.append(f"use<{', '.join(sorted(captured))}>")
             elif it == "'static":
                 texts.append(it)
         return sorted(texts)
@@ -130,14 +152,28 @@ class Scope:
         return {f"{self.type(type)}: {one}" for type, all in bounded for one in self.bounds(all)}
 
     def function(self, function: Json) -> str:
-        header, signature = function["header"], function["sig"]
-        qualifiers = "async " * header["is_async"] + "unsafe " * header["is_unsafe"]
+        qualifier = "async " * function["header"]["is_async"]
+        return f"{qualifier}{self.call(function)} -> {self.type(function['sig']['output'])}"
+
+    def call(self, function: Json) -> str:
+        """The signature without the result."""
         count = len(type_parameters(function["generics"])) if "generics" in function else 0
         generics = f"<{', '.join('_' * count)}>" if count else ""
         inputs = ", ".join(
-            "self: " * (name == "self") + self.type(type) for name, type in signature["inputs"]
+            "self: " * (name == "self") + self.type(type)
+            for name, type in function["sig"]["inputs"]
         )
-        return f"{qualifiers}fn{generics}({inputs}) -> {self.type(signature['output'])}"
+        return f"{'unsafe ' * function['header']['is_unsafe']}fn{generics}({inputs})"
+
+    def results(self, function: Json) -> set[str]:
+        """Each type that a caller can take the result for."""
+        output = function["sig"]["output"]
+        text = self.type(output)
+        if function["header"]["is_async"]:
+            return {f"impl core::future::future::Future<Output = {text}>"}
+        if text.startswith("impl "):
+            return {f"impl {bound}" for bound in self.bounds(output["impl_trait"])}
+        return {text, re.sub("^&'static ", "&", text)}
 
 
 def type_parameters(generics: Json) -> list[Json]:

@@ -24,7 +24,7 @@ BREAKING = {
     "private": ("pub fn f() {}", "pub(crate) fn f() {}", "f is gone"),
     "hidden": ("#[doc(hidden)] pub fn f() {}", "", "f is gone"),
     "argument": ("pub fn f(_: u8) {}", "pub fn f(_: u16) {}", "now: fn(u16)"),
-    "result": ("pub fn f() -> u8 { 0 }", "pub async fn f() -> u8 { 0 }", "now: async fn"),
+    "result": ("pub fn f() -> u8 { 0 }", "pub async fn f() -> u8 { 0 }", "Future<Output = u8>"),
     "constness": ("pub const fn f() {}", "pub fn f() {}", "was: const"),
     "constant": ("pub const C: u8 = 0;", "pub const C: u16 = 0;", "now: u16"),
     "bound": ("pub fn f<T>(_: T) {}", "pub fn f<T: Copy>(_: T) {}", "now requires T1: "),
@@ -45,12 +45,108 @@ BREAKING = {
     "reexported_field": ("pub use inner::Grows;", "pub use inner::Grows;", "{a, b}"),
     "copy": ("pub use inner::Kept;", "pub struct Kept;", "no longer the same as inner::Kept"),
     "foreign": ("pub use std::fmt::Error;", "pub use std::io::Error;", "no longer the same"),
+    "captures": (
+        "pub fn f(_: &u8) -> impl Copy + use<> {}",
+        "pub fn f(_: &u8) -> impl Copy {}",
+        "use<>",
+    ),
+    "captures_more": (
+        "pub fn f<'a>(_: &'a u8) -> Option<impl Copy + use<>> { Some(0) }",
+        "pub fn f<'a>(_: &'a u8) -> Option<impl Copy + use<'a>> { Some(0) }",
+        "use<>",
+    ),
+    "static_argument": (
+        "pub struct L<'a>(&'a u8); pub fn f(_: L<'_>) {}",
+        "pub struct L<'a>(&'a u8); pub fn f(_: L<'static>) {}",
+        "L<'static>",
+    ),
+    "static_alias": (
+        "pub type L<'a> = &'a u8; pub fn f(_: L<'_>) {}",
+        "pub type L<'a> = &'a u8; pub fn f(_: L<'static>) {}",
+        "&'static u8",
+    ),
+    "static_dyn": (
+        "pub fn f(_: Box<dyn Fn() + '_>) {}",
+        "pub fn f(_: Box<dyn Fn() + 'static>) {}",
+        "+ '_",
+    ),
+    "implied_static_dyn": (
+        "pub fn f(_: Box<dyn Fn() + '_>) {}",
+        "pub fn f(_: Box<dyn Fn()>) {}",
+        "+ '_",
+    ),
+    "borrowed_static_dyn": (
+        "pub fn f(_: &dyn Send) {}",
+        "pub fn f(_: &(dyn Send + 'static)) {}",
+        "was: fn(&dyn",
+    ),
+    "borrowed_result": (
+        "pub fn f(_: &u8) -> &'static u8 { &0 }",
+        "pub fn f(_: &u8) -> &u8 { &0 }",
+        "'static",
+    ),
+    "unsafe_trait": ("pub trait T {}", "pub unsafe trait T {}", "was: safe"),
+    "mutable_static": ("pub static S: u8 = 0;", "pub static mut S: u8 = 0;", "was: immutable"),
+    "drop": (
+        "pub struct S { pub a: String }",
+        "pub struct S { pub a: String } impl Drop for S { fn drop(&mut self) {} }",
+        "moved out",
+    ),
+    "enum_drop": (
+        "pub enum E { A(String) }",
+        "pub enum E { A(String) } impl Drop for E { fn drop(&mut self) {} }",
+        "moved out",
+    ),
+    "tuple_alias": ("pub struct S(pub u8);", "pub struct N(pub u8); pub type S = N;", "construct"),
+    "unit_alias": ("pub struct S;", "pub struct N; pub type S = N;", "constructor"),
+    "unsized_struct": ("pub struct S([u8; 1]);", "pub struct S([u8]);", "was: is Sized"),
+    "lost_bound": ("pub fn f() -> impl Copy + Send {}", "pub fn f() -> impl Copy {}", "Send"),
+    "trait_result": (
+        "pub trait T { fn f() -> impl Copy; }",
+        "pub trait T { fn f() -> impl Copy + Send; }",
+        "T::f has changed",
+    ),
+    "default_for_function": (
+        "pub struct S(u8); impl S { pub fn f() {} }",
+        "pub struct S<T = u8>(T); impl<T> S<T> { pub fn f() {} }",
+        "S::f",
+    ),
+    "open_repr": (
+        "#[non_exhaustive] #[repr(u8)] pub enum E { A, B }",
+        "#[non_exhaustive] #[repr(u8)] pub enum E { A, C, B }",
+        "casts to",
+    ),
+    "open_numbered": (
+        "#[non_exhaustive] pub enum E { A = 1 }",
+        "#[non_exhaustive] pub enum E { A = 2 }",
+        "casts to",
+    ),
 }
 
 COMPATIBLE = {
     "additions": ("pub struct S;", "#[derive(Clone)] pub struct S; impl S { pub fn f() {} }"),
     "closed_struct": ("pub struct S { a: u8 }", "pub struct S { a: u8, pub b: u8 }"),
     "open_enum": ("#[non_exhaustive] pub enum E { A }", "#[non_exhaustive] pub enum E { A, B }"),
+    "middle_variant": (
+        "#[non_exhaustive] pub enum E { A, B }",
+        "#[non_exhaustive] pub enum E { A, C, B }",
+    ),
+    "data_variant": (
+        "#[non_exhaustive] pub enum E { A }",
+        "#[non_exhaustive] pub enum E { A, B(u8) }",
+    ),
+    "result_bound": ("pub fn f() -> impl Copy {}", "pub fn f() -> impl Copy + Send {}"),
+    "no_capture": ("pub fn f(_: &u8) -> impl Copy {}", "pub fn f(_: &u8) -> impl Copy + use<> {}"),
+    "future": (
+        "pub async fn f() -> u8 { 0 }",
+        "pub fn f() -> impl Future<Output = u8> + Send { async { 0 } }",
+    ),
+    "static_result": ("pub fn f(_: &u8) -> &u8 { &0 }", "pub fn f(_: &u8) -> &'static u8 { &0 }"),
+    "written_static": ("pub fn f(_: Box<dyn Send>) {}", "pub fn f(_: Box<dyn Send + 'static>) {}"),
+    "private_drop": (
+        "pub struct S(u8);",
+        "pub struct S(u8); impl Drop for S { fn drop(&mut self) {} }",
+    ),
     "provided_method": ("pub trait T {}", "pub trait T { fn f(&self) {} }"),
     "relaxed_bound": ("pub fn f<T: Copy>(_: T) {}", "pub fn f<T>(_: T) {}"),
     "spelling": (
