@@ -180,7 +180,7 @@ const DIAGRAMS = [
             + ' if (e.target.closest("figure.stepper")) e.stopPropagation(); }, true)</script>',
         'after "Step forward": expected "1 of '],
     ['an element that covers a diagram\'s buttons',
-        '<p style="position: fixed; bottom: 0; z-index: 9; height: 200px; width: 200px">Over</p>',
+        '<p style="position: fixed; inset: 0; margin: 0; z-index: 9">Over</p>',
         'the "Step forward" button is covered by <'],
     ['a diagram whose buttons move',
         '<script>let up = 0; addEventListener("click", ({ target }) => {'
