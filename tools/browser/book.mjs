@@ -36,10 +36,12 @@ export function withDiagram(folder, names) {
 
 /**
  * All jobs for a site, with the slow ones first. Each job takes a `Windows`. `found` is called with
- * each finding, and `loaded` with each page's initial load size in bytes.
+ * each finding, and `loaded` with each page's initial load size in bytes. `only` limits the checks
+ * of single pages to those that it names, if any, and keeps the checks of the whole site.
  */
-export function jobs(folder, address, wanted, found, loaded) {
-    const names = pagesOf(folder).filter((name) => name.includes(wanted));
+export function jobs(folder, address, wanted, found, loaded, only = []) {
+    const all = pagesOf(folder).filter((name) => name.includes(wanted));
+    const names = all.filter((name) => only.length === 0 || only.includes(name));
     const diagrams = withDiagram(folder, names);
     const [phone, desk] = WIDTHS.map((width, index) => ({ width, theme: THEMES[index] }));
     // Pages open in the dark theme on the phone and the light theme on the desktop, then switch.
@@ -60,7 +62,7 @@ export function jobs(folder, address, wanted, found, loaded) {
     ));
     const list = [...each, ...unscripted];
     if (wanted === '') {
-        const own = names.filter((name) => name !== '404.html');
+        const own = all.filter((name) => name !== '404.html');
         const titles = own.map((name) => titleOf(folder, name));
         list.unshift(...[phone, desk].flatMap((view) => [
             ({ browser }) => beside.printed(browser, address, titles, view, found),
@@ -71,9 +73,9 @@ export function jobs(folder, address, wanted, found, loaded) {
         list.push(({ browser }) => beside.download(browser, address, phone, found));
         if (playground.isIn(folder)) {
             list.push(...playground.jobs(address, found));
-            list.push(...playground.runJobs(address, playground.withRun(folder, own), found));
+            list.push(...playground.runJobs(address, playground.withRun(folder, names), found));
         }
     }
-    list.push(...comparison.jobs(folder, address, names, found));
+    list.push(...comparison.jobs(folder, address, all, found));
     return { list, names, diagrams };
 }

@@ -3,6 +3,7 @@
 //
 //     npm run check                       the book in target/book
 //     npm run check -- --page 08          only the pages with 08 in their names
+//     npm run check -- --only a.html      the whole site's checks, and this page (can be repeated)
 //     npm run check -- --site FOLDER      the site in FOLDER
 //
 // Exits with 0 if there are no findings, 1 if there are any, and 2 if the checks cannot run.
@@ -25,6 +26,7 @@ function options() {
     const { values } = parseArgs({
         options: {
             page: { type: 'string', default: '' },
+            only: { type: 'string', multiple: true, default: [] },
             site: { type: 'string', default: join(HERE, '../../target/book') },
         },
     });
@@ -32,7 +34,7 @@ function options() {
     if (!statSync(join(folder, '404.html'), { throwIfNoEntry: false })?.isFile()) {
         throw new Error(`there is no built book in ${folder}; run cargo book build first`);
     }
-    return { folder, wanted: values.page };
+    return { folder, wanted: values.page, only: values.only };
 }
 
 /** Runs the jobs concurrently, with one worker per CPU. */
@@ -48,7 +50,7 @@ async function work(list, browser) {
 }
 
 async function main() {
-    const { folder, wanted } = options();
+    const { folder, wanted, only } = options();
     const browser = await launch();
     const server = await serve(folder);
     try {
@@ -65,6 +67,7 @@ async function main() {
                     largest = { name, bytes };
                 }
             },
+            only,
         );
         if (names.length === 0) {
             throw new Error(`no page has "${wanted}" in its name`);
