@@ -66,7 +66,7 @@ pub mod stream;
 pub use changes::layer::Changes;
 pub use changes::lease::Lease;
 pub use memory::DEFAULT_CACHE_BYTES;
-pub use reader::history::HistoryHash;
+pub use reader::history::{History, HistoryHash};
 pub use reader::{Reader, View};
 pub use state::recent::Retention;
 pub use store::snapshot::{bump_revision, snapshot_revision};

@@ -14,7 +14,7 @@ use std::sync::{Arc, Mutex, MutexGuard, OnceLock, RwLock, Weak};
 use bytes::Bytes;
 use tokio::sync::watch;
 
-use crate::api::{Error, Found, Keys, LeaseId, Range, Revision};
+use crate::api::{Error, Found, KeyValue, Keys, LeaseId, Range, Revision};
 use crate::changes::layer::Changes;
 use crate::changes::lease::{Lease, Leases};
 use crate::error::Failure;
@@ -354,16 +354,12 @@ impl View {
         };
         self.answer(|| {
             let at = self.revision_of(&range)?;
-            let mut hash = crc32fast::Hasher::new();
-            let mut record = Vec::new();
+            let mut hash = KeyHasher::default();
             self.state.scan(&Keys::all(), at, |item| {
-                let kv = self.state.load(item)?;
-                crate::changes::record::encode(&kv.key, Some(&kv), &mut record);
-                hash.update(&kv.mod_revision.to_le_bytes());
-                hash.update(&record);
+                hash.add(&self.state.load(item)?);
                 Ok(())
             })?;
-            Ok(hash.finalize())
+            Ok(hash.finish())
         })
     }
 
@@ -382,5 +378,26 @@ impl View {
         let used = saved.bytes.saturating_add(recent as u64);
         let total = saved.file.size()?;
         Ok((total.max(used), used))
+    }
+}
+
+/// Computes [`View::hash`] from the keys in ascending order.
+#[derive(Default)]
+struct KeyHasher {
+    hash: crc32fast::Hasher,
+    record: Vec<u8>,
+}
+
+impl KeyHasher {
+    /// Returns the size of the encoded key and value, in bytes.
+    fn add(&mut self, kv: &KeyValue) -> usize {
+        crate::changes::record::encode(&kv.key, Some(kv), &mut self.record);
+        self.hash.update(&kv.mod_revision.to_le_bytes());
+        self.hash.update(&self.record);
+        self.record.len()
+    }
+
+    fn finish(self) -> u32 {
+        self.hash.finalize()
     }
 }

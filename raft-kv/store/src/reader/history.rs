@@ -14,7 +14,8 @@ use crate::changes::layer::Place;
 use crate::changes::record::{self, write_change};
 use crate::changes::run::Run;
 use crate::locks::read;
-use crate::reader::{Reader, View};
+use crate::reader::{KeyHasher, Reader, View};
+use crate::state::scan::Item;
 use crate::state::{SharedLayer, State};
 use crate::storage::file::{File, failed};
 use crate::storage::garbage::is_garbage;
@@ -41,41 +42,47 @@ impl Reader {
     ///
     /// This reads every old value, so it also finds [damage](Reader::damage) that no client has met.
     pub fn hash_history(&self, revision: Revision) -> io::Result<Option<HistoryHash>> {
-        let history = {
-            let shared = self.shared()?;
-            // Keep a later compaction from being cleaned up before the history has begun.
-            let _written = shared.written();
-            History::new(&shared.view())
-        };
-        let compacted = *history.kept;
-        if !(compacted..=history.revision).contains(&revision) {
-            return Ok(None);
-        }
-        let history = History {
+        let history = self.history(revision)?;
+        history.map(|it| it.hash(&mut || Ok(()))).transpose()
+    }
+
+    /// Returns the history up to `revision`, or `None` if that is compacted or in the future.
+    ///
+    /// Reading it fails with [`NotConnected`](io::ErrorKind::NotConnected) once the store is closed,
+    /// and with [`Interrupted`](io::ErrorKind::Interrupted) once a snapshot has replaced its contents.
+    pub fn history(&self, revision: Revision) -> io::Result<Option<History>> {
+        let shared = self.shared()?;
+        // Keep a later compaction from being cleaned up before the history has begun.
+        let _written = shared.written();
+        let whole = History::new(&shared.view());
+        let exists = (*whole.kept..=whole.revision).contains(&revision);
+        Ok(exists.then(|| History {
             revision,
-            ..history
-        };
-        let mut hash = crc32fast::Hasher::new();
-        history.copy(None, |part| {
-            hash.update(part);
-            // A large history must not keep a closed store's file open.
-            self.shared().map(drop)
-        })?;
-        let hash = hash.finalize();
-        Ok(Some(HistoryHash { compacted, hash }))
+            unindexed: Unindexed::InStore(self.clone()),
+            ..whole
+        }))
     }
 }
 
-/// The changes up to one revision.
-pub(crate) struct History {
+/// The changes up to one revision. Unlike a [`View`], it may be kept for long: it only delays the
+/// cleanup after later compactions.
+pub struct History {
     revision: Revision,
-    /// The changes up to this revision are read from the file, and later ones from the layers.
-    before_layers: Revision,
-    runs: Arc<[Arc<Run>]>,
-    layers: Vec<SharedLayer>,
+    unindexed: Unindexed,
     pub(crate) file: Arc<File>,
     /// The compacted revision. The [horizon](crate::storage::garbage::horizon) does not pass it.
     kept: Arc<Revision>,
+}
+
+/// Where a history finds the changes that are not in the index.
+enum Unindexed {
+    /// It keeps them in memory, so it can outlive the store.
+    Kept {
+        before_layers: Revision,
+        runs: Arc<[Arc<Run>]>,
+        layers: Vec<SharedLayer>,
+    },
+    InStore(Reader),
 }
 
 impl History {
@@ -84,12 +91,40 @@ impl History {
         let file = view.state.saved.file.clone();
         History {
             revision: view.revision,
-            before_layers: view.state.before_layers(),
-            runs: view.state.runs.clone(),
-            layers: view.state.layers.clone(),
+            unindexed: Unindexed::Kept {
+                before_layers: view.state.before_layers(),
+                runs: view.state.runs.clone(),
+                layers: view.state.layers.clone(),
+            },
             kept: file.images.add(view.compacted.unwrap_or(0)),
             file,
         }
+    }
+
+    /// Hashes all changes. Calls `pause` after about every MiB, while no transaction or lock is
+    /// held. If that call fails, so does this one.
+    pub fn hash(&self, pause: &mut dyn FnMut() -> io::Result<()>) -> io::Result<HistoryHash> {
+        let (mut hash, mut is_first) = (crc32fast::Hasher::new(), true);
+        self.copy(None, |part| {
+            hash.update(part);
+            if std::mem::take(&mut is_first) {
+                Ok(())
+            } else {
+                pause()
+            }
+        })?;
+        let (compacted, hash) = (*self.kept, hash.finalize());
+        Ok(HistoryHash { compacted, hash })
+    }
+
+    /// Returns what [`View::hash`] does at the last revision. Calls `pause` like
+    /// [`hash`](History::hash).
+    pub fn hash_keys(&self, pause: &mut dyn FnMut() -> io::Result<()>) -> io::Result<u32> {
+        let mut hash = KeyHasher::default();
+        self.list(PART_BYTES, pause, |state, item| {
+            Ok(hash.add(&state.load(item)?))
+        })?;
+        Ok(hash.finish())
     }
 
     /// Writes the changes in the format of a snapshot. Fails unless they include the value of every
@@ -97,7 +132,11 @@ impl History {
     pub(crate) fn write(&self, to: &mut impl Write) -> io::Result<()> {
         let mut copied = 0;
         self.copy(Some(&mut copied), |part| to.write_all(part))?;
-        let listed = self.explain(self.count_keys())?;
+        let mut listed = 0;
+        self.list(PART_KEYS, &mut || Ok(()), |_, _| {
+            listed += 1;
+            Ok(1)
+        })?;
         if copied == listed {
             return Ok(());
         }
@@ -128,30 +167,58 @@ impl History {
         Ok(())
     }
 
-    fn count_keys(&self) -> io::Result<usize> {
-        let (mut count, mut rest) = (0, Some(Keys::all()));
+    /// Visits the keys that exist at the last revision. `visit` returns the cost of a key, and a
+    /// database transaction ends once its keys have cost `limit`.
+    fn list(
+        &self,
+        limit: usize,
+        pause: &mut dyn FnMut() -> io::Result<()>,
+        mut visit: impl FnMut(&State, Item) -> io::Result<usize>,
+    ) -> io::Result<()> {
+        let mut rest = Some(Keys::all());
         while let Some(keys) = rest.take() {
-            let end = count + self.file.memory.step(PART_KEYS);
-            self.state()?.scan_until(&keys, self.revision, |key, _| {
-                if count == end {
+            let (mut cost, (state, _)) = (0, self.explain(self.state())?);
+            self.explain(state.scan_until(&keys, self.revision, |key, item| {
+                if cost >= self.file.memory.step(limit) {
                     let key = key.to_vec().into();
                     rest = Some(Keys { key, ..Keys::all() });
                     return Ok(ControlFlow::Break(()));
                 }
-                count += 1;
+                cost += visit(&state, item)?;
                 Ok(ControlFlow::Continue(()))
-            })?;
+            }))?;
+            drop(state);
+            if rest.is_some() {
+                pause()?;
+            }
         }
-        Ok(count)
+        Ok(())
     }
 
-    /// Begins a database transaction, which lasts as long as the result.
-    fn state(&self) -> io::Result<State> {
-        Ok(State {
-            saved: Arc::new(Saved::read(&self.file)?),
-            runs: self.runs.clone(),
-            layers: self.layers.clone(),
-        })
+    /// Returns a state, which holds a database transaction, and the last revision before its layers.
+    fn state(&self) -> io::Result<(State, Revision)> {
+        match &self.unindexed {
+            Unindexed::Kept {
+                before_layers,
+                runs,
+                layers,
+            } => {
+                let state = State {
+                    saved: Arc::new(Saved::read(&self.file)?),
+                    runs: runs.clone(),
+                    layers: layers.clone(),
+                };
+                Ok((state, *before_layers))
+            }
+            Unindexed::InStore(reader) => {
+                let state = reader.shared()?.state();
+                if !Arc::ptr_eq(&state.saved.file, &self.file) {
+                    return Err(io::ErrorKind::Interrupted.into());
+                }
+                let before_layers = state.before_layers();
+                Ok((state, before_layers))
+            }
+        }
     }
 
     fn explain<T>(&self, result: io::Result<T>) -> io::Result<T> {
@@ -173,9 +240,9 @@ impl Part<'_> {
     fn read(&mut self, from: Place) -> io::Result<Option<Place>> {
         self.bytes.clear();
         self.examined = 0;
-        let (history, state) = (self.history, self.history.state()?);
+        let (history, (state, before_layers)) = (self.history, self.history.state()?);
         let limit = history.file.memory.step(PART_BYTES);
-        let last = (history.before_layers.min(history.revision), u32::MAX);
+        let last = (before_layers.min(history.revision), u32::MAX);
         if from <= last {
             let changes = &state.saved.tables()?.changes;
             for entry in changes.range(from..=last).map_err(failed)? {

@@ -9,6 +9,7 @@
 //! needs it. For that reason, a member that is alone hashes its history too.
 
 use std::io;
+use std::io::ErrorKind::{Interrupted, NotConnected};
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
@@ -21,6 +22,7 @@ use sha2::{Digest as _, Sha256};
 use tokio::time::{Instant, sleep, timeout};
 use tonic::Status;
 
+use super::pacing::{Pacer, SLOWDOWN};
 use super::records;
 use super::space::ALARMED;
 use crate::errors;
@@ -84,10 +86,15 @@ pub(super) fn history_of(records: &Records, id: u64) -> Option<HistoryHash> {
 
 impl Captured {
     /// Reads all data. Returns `None` if the revision has been compacted meanwhile.
-    fn digest(&self, reader: &Reader) -> io::Result<Option<(Digest, Option<HistoryHash>)>> {
-        let Ok(keys) = reader.view()?.hash(self.revision)? else {
+    fn digest(
+        &self,
+        reader: &Reader,
+        pacer: &mut Pacer,
+    ) -> io::Result<Option<(Digest, HistoryHash)>> {
+        let Some(history) = reader.history(self.revision)? else {
             return Ok(None);
         };
+        let keys = history.hash_keys(&mut || pacer.pause())?;
         let mut hash = Sha256::new();
         for (name, value) in &self.records {
             for part in [name.as_bytes(), value] {
@@ -105,7 +112,7 @@ impl Captured {
             keys,
             other,
         };
-        Ok(Some((digest, reader.hash_history(self.revision)?)))
+        Ok(Some((digest, history.hash(&mut || pacer.pause())?)))
     }
 }
 
@@ -116,7 +123,7 @@ struct Rounds {
     /// When that was, and the revision at that time.
     ended: Instant,
     revision: Revision,
-    /// How long the last hash took.
+    /// How long the last hash took, without its pauses.
     took: Duration,
     /// When this member begins a round because its data has not been compared yet.
     own_round: Option<Instant>,
@@ -170,26 +177,34 @@ impl Rounds {
             return;
         }
         let revision = *member.reader().progress().borrow();
+        let read = move |reader: &Reader, pacer: &mut Pacer| {
+            let history = reader.history(revision)?;
+            history.map(|it| it.hash(&mut || pacer.pause())).transpose()
+        };
+        let round = member.records().get(ROUND_RECORD).cloned();
         // The store logs and remembers any damage.
-        let _ = self.scan(member, move |it| it.hash_history(revision)).await;
+        let _ = self.scan(member, round, read).await;
         self.revision = revision;
     }
 
-    /// Runs `read` on another thread, and notes how long it takes.
+    /// Runs `read` on another thread for as long as `round` lasts, and notes how long it works.
     async fn scan<T: Send + 'static>(
         &mut self,
         member: &Member,
-        read: impl FnOnce(&Reader) -> T + Send + 'static,
+        round: Option<Bytes>,
+        read: impl FnOnce(&Reader, &mut Pacer) -> T + Send + 'static,
     ) -> Result<T, Status> {
         let slot = Arc::clone(&member.watchdog().scans).acquire_owned().await;
-        let (reader, began) = (member.reader().clone(), Instant::now());
-        let result = blocking(move || {
+        let (reader, mut pacer) = (member.reader().clone(), Pacer::new(member, round));
+        let scanned = blocking(move || {
             let _slot = slot;
-            read(&reader)
+            (read(&reader, &mut pacer), pacer.worked())
         });
-        let result = result.await;
-        (self.ended, self.took) = (Instant::now(), began.elapsed());
-        result
+        let scanned = scanned.await;
+        self.ended = Instant::now();
+        let (result, took) = scanned?;
+        self.took = took;
+        Ok(result)
     }
 
     fn interval(&self, member: &Member) -> Duration {
@@ -210,7 +225,7 @@ impl Rounds {
         };
         // A new round would discard the work of the members that are still hashing.
         let (records, mut members) = (member.records(), status.reachable.iter());
-        late >= GRACE || members.all(|id| digest_of(&records, *id).is_some())
+        late >= GRACE + self.took * SLOWDOWN || members.all(|id| digest_of(&records, *id).is_some())
     }
 
     async fn answer(&mut self, member: &Member) -> Result<(), Status> {
@@ -219,14 +234,19 @@ impl Rounds {
             (round, state.checkpoint().latest.clone())
         });
         let (round, captured) = seen.await.map_err(errors::from_node)?;
-        let digest = |reader: &Reader| captured.map_or(Ok(None), |it| it.digest(reader));
-        match (self.scan(member, digest).await?, round.clone()) {
+        let digest = |reader: &Reader, pacer: &mut Pacer| {
+            captured.map_or(Ok(None), |it| it.digest(reader, pacer))
+        };
+        match (
+            self.scan(member, round.clone(), digest).await?,
+            round.clone(),
+        ) {
             (Ok(Some((digest, history))), Some(round)) => {
                 self.revision = digest.revision;
                 let report = Report {
                     round,
                     digest,
-                    history,
+                    history: Some(history),
                 };
                 let report = serde_json::to_vec(&report).ok();
                 let name = records::name(HASH_PREFIX, member.id());
@@ -234,10 +254,10 @@ impl Rounds {
                 member.watchdog().hashes.fetch_add(1, Ordering::Relaxed);
                 self.own_round = None;
             }
-            (Err(error), _) if error.kind() != io::ErrorKind::NotConnected => {
+            (Err(error), _) if !matches!(error.kind(), NotConnected | Interrupted) => {
                 tracing::error!("cannot hash the store: {error}");
             }
-            // The round was part of a snapshot, or its revision is compacted.
+            // The round is over or was part of a snapshot, or its revision is compacted.
             _ => self.own_round = Some(Instant::now() + RETRY.max(self.took * PAUSE_FACTOR)),
         }
         self.handled = round;

@@ -2,6 +2,7 @@
 
 pub(crate) mod alarm;
 mod hashing;
+mod pacing;
 mod quarantine;
 pub(crate) mod records;
 pub(crate) mod space;

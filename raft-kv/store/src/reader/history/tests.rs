@@ -131,6 +131,8 @@ enum Step {
     BusyBackup(Vec<Edit>),
     /// Writes the oldest open image, with one of these steps after each change.
     EndImage(Vec<Step>),
+    /// Computes both hashes, with one of these steps in each pause.
+    SlowHash(Vec<Step>),
     /// Moves the data to etcd, which makes these revisions, and back.
     Import(Vec<Vec<Edit>>),
     /// Replaces the store with its own snapshot, as a follower does.
@@ -160,6 +162,7 @@ fn step() -> impl Strategy<Value = Step> {
         4 => vec(edit(), 1..4).prop_map(Step::BusyBackup),
         3 => vec(ordinary(), 0..8).prop_map(Step::EndImage),
         1 => vec(vec(edit(), 1..6), 1..4).prop_map(Step::Import),
+        1 => vec(ordinary(), 0..12).prop_map(Step::SlowHash),
         1 => Just(Step::Install),
         1 => Just(Step::Crash),
     ]
@@ -267,6 +270,14 @@ impl World {
                     history.write(&mut receiver)?;
                     assert!(receiver.2 == encode(&model.visible()), "a slow image");
                 }
+            }
+            Step::SlowHash(mut meanwhile) => {
+                let history = self.store.reader().history(self.model.revision())?.unwrap();
+                let keys = self.store.view().hash(0)?.unwrap();
+                let changes = crc32fast::hash(&encode(&self.model.visible()));
+                let pause = &mut || meanwhile.pop().map_or(Ok(()), |it| self.take(it).map(drop));
+                assert_eq!(history.hash(pause)?.hash, changes, "a slow hash");
+                assert_eq!(history.hash_keys(pause)?, keys, "a slow hash of the keys");
             }
             Step::Import(revisions) => {
                 for edits in revisions {
