@@ -39,8 +39,8 @@ pub(crate) struct Shared {
     /// Whether the index may omit compacted changes. The release of cluster version 1 would never
     /// delete those, so this is set only once a save has ruled out a rollback.
     pub(crate) may_omit_compacted: AtomicBool,
-    /// Whether new values may be written in [pieces](crate::storage::tables::pieces).
-    pub(crate) may_split: AtomicBool,
+    /// Whether new changes may be written in the [dense format](crate::storage::tables::pieces).
+    pub(crate) is_dense: AtomicBool,
     /// Held for the whole of a defragmentation.
     pub(crate) defragmentation: Mutex<()>,
     /// Whether a defragmentation is holding up reads of the file, or is about to.
@@ -55,7 +55,7 @@ impl Shared {
             written: Mutex::new(view.revision),
             steps: AtomicU64::new(0),
             may_omit_compacted: AtomicBool::new(false),
-            may_split: AtomicBool::new(true),
+            is_dense: AtomicBool::new(true),
             defragmentation: Mutex::default(),
             is_defragmenting: AtomicBool::new(false),
             visible: RwLock::new(view),

@@ -87,8 +87,8 @@ impl Store {
     /// a transaction may put and delete the same key wherever etcd allows that.
     pub fn set_cluster_version(&mut self, version: u32) {
         self.cluster_version = version;
-        let may_split = version >= pieces::SINCE_VERSION;
-        self.shared.may_split.store(may_split, Ordering::SeqCst);
+        let is_dense = version >= pieces::SINCE_VERSION;
+        self.shared.is_dense.store(is_dense, Ordering::SeqCst);
     }
 
     /// Lets the next [restore](Store::restore_over) use the newest file format at any cluster

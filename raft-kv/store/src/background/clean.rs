@@ -109,7 +109,7 @@ fn find_garbage(saved: &Saved, cleaning: Cleaning) -> io::Result<(Garbage, Optio
         if examined == max_step || bytes_read >= MAX_STEP_BYTES || garbage.len() >= count {
             return Ok((garbage, Some(place)));
         }
-        bytes_read += tables.join(place, bytes)?.len();
+        bytes_read += tables.stored_size(place, bytes)?;
         let (key, is_put) = record::peek(bytes)?;
         let is_in_effect = || Ok(is_put && tables.find(key, to)? == Some(place));
         if is_garbage(place, to, is_in_effect)? {

@@ -40,8 +40,8 @@ pub(crate) fn write_changes(
     view: &View,
     written: Revision,
 ) -> io::Result<()> {
-    let may_split = shared.may_split.load(Ordering::SeqCst);
-    pieces::append(txn, may_split, |append| {
+    let is_dense = shared.is_dense.load(Ordering::SeqCst);
+    pieces::append(txn, is_dense, |append| {
         encode_changes(view, written, append)
     })
 }

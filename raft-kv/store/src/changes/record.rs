@@ -18,7 +18,7 @@ const SHORT_PUT: u8 = u8::MAX;
 type Numbers = [i64; 3];
 
 /// The bytes of a put and of a deletion that are neither key nor value.
-const PUT_HEADER: usize = 29;
+pub(crate) const PUT_HEADER: usize = 29;
 const DELETE_HEADER: usize = 5;
 
 /// Encodes the state of a key after a change. `kv` is `None` after a deletion.
@@ -38,7 +38,15 @@ pub(crate) fn encode(key: &[u8], kv: Option<&KeyValue>, to: &mut Vec<u8>) {
 
 /// Decodes the key and, unless it was deleted, its state.
 pub(crate) fn decode(bytes: &[u8], revision: Revision) -> io::Result<(Bytes, Option<KeyValue>)> {
-    parse(bytes, revision).ok_or_else(damaged)
+    if bytes.first() == Some(&SHORT_PUT) {
+        return Err(damaged());
+    }
+    decode_row(bytes, revision)
+}
+
+/// Decodes a row of the file that has no pieces. Unlike [`decode`], it accepts a short row.
+pub(crate) fn decode_row(row: &[u8], revision: Revision) -> io::Result<(Bytes, Option<KeyValue>)> {
+    parse(row, revision).ok_or_else(damaged)
 }
 
 /// Returns the key of a change and whether it is a put, without copying anything.
@@ -126,7 +134,7 @@ fn parse(bytes: &[u8], revision: Revision) -> Option<(Bytes, Option<KeyValue>)> 
         lease,
         value: Bytes::copy_from_slice(value),
     };
-    (kind == PUT).then_some((key, Some(kv)))
+    matches!(kind, PUT | SHORT_PUT).then_some((key, Some(kv)))
 }
 
 /// The size of the key and the value in an encoded change.

@@ -50,7 +50,7 @@ pub(crate) type Piece = (Revision, u32, u8);
 /// Identifies the format of the file.
 pub(crate) const FORMAT: &[u8] = b"key-value store 1";
 /// Replaces [`FORMAT`] with the first piece or short row, so that older programs refuse the file.
-pub(crate) const FORMAT_WITH_PIECES: &[u8] = b"key-value store 2";
+pub(crate) const DENSE_FORMAT: &[u8] = b"key-value store 2";
 
 /// Deletes everything, and creates the tables of an empty store. Tables that this version of the
 /// program does not know are deleted too, so that a later version never finds stale data in them.
@@ -210,6 +210,9 @@ impl Tables {
 
     /// Decodes a `row` of [`CHANGES`]: the key and, unless it was deleted, its state.
     pub(crate) fn decode(&self, place: Place, row: &[u8]) -> io::Result<(Bytes, Option<KeyValue>)> {
+        if record::pieces(row) == 0 {
+            return record::decode_row(row, place.0);
+        }
         record::decode(&self.join(place, row)?, place.0)
     }
 

@@ -18,8 +18,8 @@ use crate::state::State;
 use crate::storage::file::{File, Status, failed, named, rename};
 use crate::storage::repair::repair;
 use crate::storage::tables::{
-    ATTACHED, CHANGES, EXTRAS, FORMAT, FORMAT_WITH_PIECES, LEASES, META, PIECES, Saved,
-    create_tables, number,
+    ATTACHED, CHANGES, DENSE_FORMAT, EXTRAS, FORMAT, LEASES, META, PIECES, Saved, create_tables,
+    number,
 };
 use crate::store::Store;
 
@@ -61,7 +61,7 @@ fn is_ours(file: &File) -> io::Result<bool> {
         return file.check().map(|()| false);
     };
     let format = meta.get("format").map_err(failed)?;
-    Ok(format.is_some_and(|format| [FORMAT, FORMAT_WITH_PIECES].contains(&format.value())))
+    Ok(format.is_some_and(|format| [FORMAT, DENSE_FORMAT].contains(&format.value())))
 }
 
 impl Store {

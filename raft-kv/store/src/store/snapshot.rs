@@ -188,7 +188,7 @@ impl Store {
 fn restore(
     file: &File,
     from: &mut dyn Read,
-    may_split: impl Fn(&BTreeMap<String, Bytes>) -> bool,
+    is_dense: impl Fn(&BTreeMap<String, Bytes>) -> bool,
 ) -> io::Result<()> {
     let from = &mut BufReader::with_capacity(1 << 16, from);
     let (revision, compacted) = read_header(from)?;
@@ -204,7 +204,7 @@ fn restore(
         extras.insert(name, Bytes::from(read_bytes(from)?));
     }
     write_extras(&txn, &extras)?;
-    while restore_changes(&txn, from, may_split(&extras))? {}
+    while restore_changes(&txn, from, is_dense(&extras))? {}
     write_meta(&txn, revision, Some(compacted).filter(|it| *it >= 0), None)?;
     let mut meta = txn.open_table(META).map_err(failed)?;
     put_number(&mut meta, "indexed", revision)?;
@@ -217,10 +217,10 @@ fn restore(
 fn restore_changes(
     txn: &redb::WriteTransaction,
     from: &mut impl Read,
-    may_split: bool,
+    is_dense: bool,
 ) -> io::Result<bool> {
     let mut run = RunBuilder::default();
-    let more = pieces::append(txn, may_split, |append| {
+    let more = pieces::append(txn, is_dense, |append| {
         for _ in 0..CHUNK {
             let place = (read_number(from)?, u32::from_le_bytes(read_array(from)?));
             let record = read_bytes(from)?;

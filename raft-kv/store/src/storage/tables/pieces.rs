@@ -5,19 +5,20 @@
 //! The row in [`CHANGES`] keeps the key and the rest, and says how many pieces there are.
 //!
 //! Small rows are [shortened](record::shorten) instead, which makes up for a part of the index.
+//! Pieces and short rows together are the *dense format*.
 
 use std::borrow::Cow;
 use std::io;
 use std::ops::Bound;
 
-use redb::{ReadableTable, Table, WriteTransaction};
+use redb::{AccessGuard, ReadableTable, Table, WriteTransaction};
 
-use super::{CHANGES, FORMAT_WITH_PIECES, META, PIECES, Piece, Tables};
+use super::{CHANGES, DENSE_FORMAT, META, PIECES, Piece, Tables};
 use crate::changes::layer::Place;
 use crate::changes::record::{self, damaged};
 use crate::storage::file::failed;
 
-/// The first cluster version whose programs all read pieces and short rows.
+/// The first cluster version whose programs all read the dense format.
 pub(crate) const SINCE_VERSION: u32 = 4;
 
 /// The size of the smallest page, in bytes.
@@ -47,10 +48,10 @@ fn cut<'r>(row: &mut &'r [u8], value_start: usize, tolerance: usize) -> Option<&
 /// Appends an encoded change, whose place must be after all others.
 pub(crate) type Append<'a> = dyn FnMut(Place, &[u8]) -> io::Result<()> + 'a;
 
-/// Appends the changes that `fill` provides. Unless `may_split`, older programs can read the result.
+/// Appends the changes that `fill` provides. Unless `is_dense`, older programs can read the result.
 pub(crate) fn append<T>(
     txn: &WriteTransaction,
-    may_split: bool,
+    is_dense: bool,
     fill: impl FnOnce(&mut Append) -> io::Result<T>,
 ) -> io::Result<T> {
     let mut changes = txn.open_table(CHANGES).map_err(failed)?;
@@ -67,7 +68,7 @@ pub(crate) fn append<T>(
         let (value_start, mut count) = (record::value_start(row)?, 0);
         // Each piece costs a read, so a small saving is not worth one.
         let tolerance = (row.len() / 32).max(PAGE / 2);
-        while may_split && let Some(piece) = cut(&mut row, value_start, tolerance) {
+        while is_dense && let Some(piece) = cut(&mut row, value_start, tolerance) {
             let key = (place.0, place.1, count);
             pieces.insert_before(key, piece).map_err(failed)?;
             count += 1;
@@ -75,7 +76,7 @@ pub(crate) fn append<T>(
         let mut row = Cow::from(row);
         if count > 0 {
             record::set_pieces(row.to_mut(), count);
-        } else if may_split
+        } else if is_dense
             && row.len() <= SMALL_ROW
             && let Some(short) = record::shorten(&row)
         {
@@ -88,7 +89,7 @@ pub(crate) fn append<T>(
     pieces.close().map_err(failed)?;
     if needs_new_format {
         let mut meta = txn.open_table(META).map_err(failed)?;
-        meta.insert("format", FORMAT_WITH_PIECES).map_err(failed)?;
+        meta.insert("format", DENSE_FORMAT).map_err(failed)?;
     }
     Ok(result)
 }
@@ -108,18 +109,28 @@ pub(crate) fn remove(
 }
 
 impl Tables {
+    /// The size of a `row` of [`CHANGES`] together with its pieces, in bytes.
+    pub(crate) fn stored_size(&self, place: Place, row: &[u8]) -> io::Result<usize> {
+        let sizes = (0..record::pieces(row)).map(|it| Ok(self.piece(place, it)?.value().len()));
+        Ok(row.len() + sizes.sum::<io::Result<usize>>()?)
+    }
+
+    fn piece(&self, place: Place, number: u8) -> io::Result<AccessGuard<'_, &'static [u8]>> {
+        let pieces = self.pieces.as_ref().ok_or_else(damaged)?;
+        let piece = pieces.get((place.0, place.1, number)).map_err(failed)?;
+        piece.ok_or_else(damaged)
+    }
+
     /// Returns the encoded change that begins with a `row` of [`CHANGES`].
     pub(crate) fn join<'r>(&self, place: Place, row: &'r [u8]) -> io::Result<Cow<'r, [u8]>> {
         let count = record::pieces(row);
         if count == 0 {
             return record::expand(row);
         }
-        let pieces = self.pieces.as_ref().ok_or_else(damaged)?;
         let mut whole = row.to_vec();
         record::set_pieces(&mut whole, 0);
         for number in (0..count).rev() {
-            let piece = pieces.get((place.0, place.1, number)).map_err(failed)?;
-            whole.extend_from_slice(piece.ok_or_else(damaged)?.value());
+            whole.extend_from_slice(self.piece(place, number)?.value());
         }
         Ok(whole.into())
     }
