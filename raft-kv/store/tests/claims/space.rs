@@ -82,6 +82,8 @@ fn a_restored_store_fits_into_the_space_that_was_announced() -> io::Result<()> {
         (500, 4200, [0, 0], 0),
         (6000, 10, [1400, 1400], 0),
         (2000, 10, [4100, 1], 0),
+        (1000, 10, [4100, 2100], 0),
+        (100, 9000, [3000, 3000], 0),
         (300, 10, [17_000, 17_000], 0),
     ] {
         let mut store = Store::in_memory();

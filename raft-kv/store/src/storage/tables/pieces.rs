@@ -30,19 +30,22 @@ const OVERHEAD: usize = 4 + 13 + 4;
 /// Rows of up to this many bytes are shortened. In longer ones, the saving is not worth a copy.
 const SMALL_ROW: usize = 1000;
 
-/// Cuts the next piece off the end of `row`, unless the row wastes at most `tolerance` bytes. Only
-/// the bytes from `value_start` on may move.
-fn cut<'r>(row: &mut &'r [u8], value_start: usize, tolerance: usize) -> Option<&'r [u8]> {
-    let needed = row.len() + OVERHEAD;
-    if needed <= PAGE || needed.next_power_of_two() - needed <= tolerance {
-        return None;
-    }
-    let movable = row
-        .len()
-        .checked_sub(value_start)
-        .filter(|it| *it >= PAGE / 2)?;
-    let page = PAGE.max(1 << (movable + OVERHEAD).ilog2());
-    row.split_off(row.len() - movable.min(page - OVERHEAD)..)
+/// The lengths of the pieces to cut off the end of a row of `length` bytes, in that order. Only the
+/// bytes from `value_start` on may move.
+pub(crate) fn lengths(mut length: usize, value_start: usize) -> impl Iterator<Item = usize> {
+    // Each piece costs a read, so a small saving is not worth one.
+    let tolerance = (length / 32).max(PAGE / 2);
+    std::iter::from_fn(move || {
+        let (needed, movable) = (length + OVERHEAD, length.saturating_sub(value_start));
+        let wasted = needed.next_power_of_two() - needed;
+        if needed <= PAGE || wasted <= tolerance || movable < PAGE / 2 {
+            return None;
+        }
+        let page = PAGE.max(1 << (movable + OVERHEAD).ilog2());
+        let piece = movable.min(page - OVERHEAD);
+        length -= piece;
+        Some(piece)
+    })
 }
 
 /// Appends an encoded change, whose place must be after all others.
@@ -66,9 +69,9 @@ pub(crate) fn append<T>(
     let mut needs_new_format = false;
     let result = fill(&mut |place, mut row| {
         let (value_start, mut count) = (record::value_start(row)?, 0);
-        // Each piece costs a read, so a small saving is not worth one.
-        let tolerance = (row.len() / 32).max(PAGE / 2);
-        while is_dense && let Some(piece) = cut(&mut row, value_start, tolerance) {
+        for length in lengths(row.len(), value_start).take_while(|_| is_dense) {
+            let piece;
+            (row, piece) = row.split_at(row.len() - length);
             let key = (place.0, place.1, count);
             pieces.insert_before(key, piece).map_err(failed)?;
             count += 1;
