@@ -274,7 +274,8 @@ pub enum Error {
     LeaseExists,
     /// The time to live exceeds [`MAX_TTL`].
     TtlTooLarge,
-    /// A transaction with writes cannot run on a `View`, which is read-only.
+    /// A transaction with writes cannot run on a `View`, which is read-only. Nor can any command
+    /// run on a store that [has had an I/O error](crate::Store::apply).
     ReadOnly,
     /// The result of a transaction or of a deletion exceeds [`MAX_ANSWER`].
     AnswerTooLarge,
@@ -322,7 +323,7 @@ impl std::fmt::Display for Error {
             Error::LeaseNotFound => "the lease does not exist",
             Error::LeaseExists => "a lease with this id exists",
             Error::TtlTooLarge => "the time to live is longer than 9,000,000,000 seconds",
-            Error::ReadOnly => "a view cannot run a transaction that writes",
+            Error::ReadOnly => "cannot write to a view, or to a store that has had an I/O error",
             Error::AnswerTooLarge => "the answer would be larger than 128 MiB",
         })
     }

@@ -98,8 +98,11 @@ impl Store {
         self.is_new_cluster = is_new_cluster;
     }
 
-    /// Executes a command. If an I/O error occurs, the next [`commit`](Store::commit) returns the
-    /// error, and the outcome is meaningless.
+    /// Executes a command.
+    ///
+    /// After an I/O error, this command and all later ones are refused with [`Error::ReadOnly`], and
+    /// [`commit`](Store::commit) returns the cause. Other replicas may have applied the command, so
+    /// pass on no outcome before it is committed.
     pub fn apply(&mut self, command: Command) -> Outcome {
         self.apply_within(command, MAX_OPERATIONS)
     }
@@ -107,7 +110,7 @@ impl Store {
     /// Executes a command like [`apply`](Store::apply), with `max_operations` in place of
     /// [`MAX_OPERATIONS`]. All replicas must pass the same value for the same command.
     pub fn apply_within(&mut self, command: Command, max_operations: usize) -> Outcome {
-        let mut result = Ok(Answer::Done);
+        let mut result = Err(Error::ReadOnly);
         if self.failed.is_none() {
             match self.dispatch(command, max_operations) {
                 Ok(answer) => result = Ok(answer),

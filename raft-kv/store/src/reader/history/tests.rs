@@ -11,7 +11,7 @@ use redb::{ReadableTableMetadata, WriteTransaction};
 
 use super::*;
 use crate::Store;
-use crate::api::{Command, Delete, KeyValue, Put, Range};
+use crate::api::{Command, Delete, Error, KeyValue, Put, Range};
 use crate::background::Step as Progress;
 use crate::background::{clean, flush, index};
 use crate::memory::Memory;
@@ -420,5 +420,22 @@ fn an_image_that_lacks_a_live_key_fails() -> io::Result<()> {
     world.tamper(|txn| _ = txn.open_table(CHANGES).unwrap().remove((2, 1)).unwrap())?;
     let error = world.image().unwrap_err().to_string();
     assert!(error.contains("lists 2 keys at revision 2"), "{error}");
+    Ok(())
+}
+
+#[test]
+fn no_command_succeeds_after_an_io_error() -> io::Result<()> {
+    let mut world = World::new(100)?;
+    world.take(Step::Import(vec![vec![("a", PUT)]]))?;
+    world.tamper(|txn| _ = txn.open_table(CHANGES).unwrap().remove((2, 0)).unwrap())?;
+    let (keys, prev_kv) = (Keys::one("a"), true);
+    for command in [
+        Command::Delete(Delete { keys, prev_kv }),
+        Command::Grant(1, 60),
+    ] {
+        assert_eq!(world.store.apply(command).result, Err(Error::ReadOnly));
+    }
+    let cause = world.store.commit().unwrap_err();
+    assert_eq!(cause.kind(), io::ErrorKind::InvalidData);
     Ok(())
 }
