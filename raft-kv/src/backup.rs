@@ -76,7 +76,7 @@ pub struct RestoreOptions {
     /// must all get the same state. Otherwise the revision is derived from the clock, so that it
     /// exceeds those that clients have seen.
     pub bump: Option<u64>,
-    /// Whether the file's SHA-256 is checked.
+    /// Whether the file is checked against its SHA-256, and against the hash of its store.
     pub hash_check: HashCheck,
     /// The members that are all restored from this backup. If it is `None`, the new cluster has one
     /// member, which others can join.
@@ -227,8 +227,12 @@ fn unpack(file: &Path, options: &RestoreOptions, scratch: &Path) -> io::Result<(
             )
         }
     })?;
+    let summary = Summary::of(&state)?;
+    if options.hash_check == HashCheck::Required {
+        backup::check_against_source(file, summary.hash)?;
+    }
     let report = Report {
-        summary: Summary::of(&state)?,
+        summary,
         origin,
         locked_out: backup::users_locked_out(&state),
         locked_out_of_etcd: backup::users_locked_out_of_etcd(&state),

@@ -43,6 +43,11 @@ pub const BCRYPT_SINCE_VERSION: u32 = 3;
 /// The bucket of a backup that holds all records, by name. etcd keeps it, and ignores it.
 pub(crate) const RECORDS_BUCKET: &str = "raft-kv";
 
+/// Names the hash of the keys in the store that a backup came from, as 4 little-endian bytes. In
+/// etcd's format, this is a bucket and its only key. In the stream format, this text and the hash
+/// begin the padding. Older programs neither write nor read it.
+pub(crate) const SOURCE_HASH: &str = "raft-kv-source-hash";
+
 /// The first cluster version in which `MemberAdd` reserves a Raft id.
 pub const RESERVATIONS_SINCE_VERSION: u32 = 3;
 

@@ -22,6 +22,7 @@ use crate::error::Failure;
 use crate::execution::Execution;
 use crate::locks::write;
 use crate::reader::budget::Budget;
+use crate::reader::history::History;
 use crate::reader::{Reader, Shared, View};
 use crate::storage::file::File;
 use crate::storage::tables::pieces;
@@ -249,6 +250,11 @@ impl Store {
     /// Returns a reader, which works on any thread.
     pub fn reader(&self) -> Reader {
         Reader::new(&self.shared)
+    }
+
+    /// Returns the history up to the last command. Like an image, it can outlive the store.
+    pub fn history(&self) -> History {
+        History::new(&self.view())
     }
 
     /// The state after the last command, even if it is not committed yet.

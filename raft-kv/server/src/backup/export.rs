@@ -9,13 +9,17 @@ use raft_node::Image;
 
 use super::bolt::{Meta, Writer};
 use super::schema::{self, ChangeKey, Lease};
-use crate::formats::{AUTH_RECORD, RECORDS_BUCKET};
+use crate::formats::{AUTH_RECORD, RECORDS_BUCKET, SOURCE_HASH};
 use crate::proto::mvccpb;
 use crate::state::access::{self, Access};
 
 /// Writes all pages except the first ones, and returns what those must contain. The bytes depend
 /// only on the state.
-pub(super) fn write_buckets(image: Image, to: &mut dyn Write) -> io::Result<Meta> {
+pub(super) fn write_buckets(
+    image: Image,
+    source_hash: u32,
+    to: &mut dyn Write,
+) -> io::Result<Meta> {
     let mut file = Writer::new(to);
     let mut last = 1;
     let mut head = stream::split(image, |change| {
@@ -43,6 +47,8 @@ pub(super) fn write_buckets(image: Image, to: &mut dyn Write) -> io::Result<Meta
         file.put(name.into(), value.into())?;
     }
     file.end_bucket(RECORDS_BUCKET)?;
+    file.put(SOURCE_HASH.into(), source_hash.to_le_bytes().into())?;
+    file.end_bucket(SOURCE_HASH)?;
     for name in schema::ABOUT_MEMBERS {
         file.end_bucket(name)?;
     }

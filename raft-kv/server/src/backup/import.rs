@@ -13,7 +13,7 @@ use raft_kv_store::stream::{self, Change, Head};
 use super::bolt::{Cursor, Database};
 use super::schema::{self, ChangeKey, Lease};
 use super::{Origin, invalid, unreadable};
-use crate::formats::{AUTH_RECORD, LEASES_RECORD, NAMES_RECORD, RECORDS_BUCKET};
+use crate::formats::{AUTH_RECORD, LEASES_RECORD, NAMES_RECORD, RECORDS_BUCKET, SOURCE_HASH};
 use crate::limits::MAX_RECORD;
 use crate::proto::{authpb, mvccpb};
 use crate::state::Records;
@@ -115,6 +115,16 @@ impl<F: Read + Seek> Read for Import<F> {
         }
         self.converted.read(buffer)
     }
+}
+
+/// The [`SOURCE_HASH`] in a database, unless etcd has used the database since, and so outdated it.
+pub(super) fn source_hash(
+    database: &mut Database<impl Read + Seek>,
+) -> io::Result<Option<Vec<u8>>> {
+    if read_bucket(database, schema::META)?.contains_key(schema::APPLIED_INDEX) {
+        return Ok(None);
+    }
+    Ok(read_bucket(database, SOURCE_HASH)?.remove(SOURCE_HASH.as_bytes()))
 }
 
 /// Returns `None` for the empty change that marks a bumped revision.

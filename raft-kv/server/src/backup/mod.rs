@@ -5,11 +5,14 @@
 //! - From cluster version 3 on, it is a database of etcd, which etcd's own tools can restore. An
 //!   extra bucket holds the records.
 //! - Before that, it has the *stream format*, which the programs of those versions can restore
-//!   after a rollback: the state, zero padding, and 8 bytes with the length of the state.
+//!   after a rollback: the state, padding, and 8 bytes with the length of the state.
 //!
 //! In both formats, the size is a multiple of 512 bytes. In the file that `etcdctl` saves, the
 //! backup is followed by its SHA-256, which takes 32 bytes. So the size of a complete file modulo
 //! 512 is 32.
+//!
+//! The SHA-256 shows only that the file has not changed. So both formats also record the hash of the
+//! keys as clients of the store read them: see [`check_against_source`].
 
 mod bolt;
 mod cluster;
@@ -24,6 +27,7 @@ use std::io::{self, BufRead, BufReader, BufWriter, Read, Seek, SeekFrom, Write};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::Ordering;
 
+use raft_kv_store::History;
 use raft_node::store::StoreError;
 use raft_node::{Image, Machine};
 use sha2::{Digest, Sha256};
@@ -32,7 +36,7 @@ use tonic::Status;
 use self::bolt::Database;
 pub use self::cluster::{InitialCluster, create_member, create_member_of};
 use self::import::Import;
-use crate::formats::{ETCD_BACKUPS_SINCE_VERSION, RECORDS_BUCKET};
+use crate::formats::{ETCD_BACKUPS_SINCE_VERSION, RECORDS_BUCKET, SOURCE_HASH};
 use crate::state::State;
 use crate::state::access::hashes::Scheme;
 
@@ -83,53 +87,82 @@ pub enum HashCheck {
     Skipped,
 }
 
+/// The state that a backup is made from. Commands may go on while it is read.
+pub(crate) struct Source {
+    images: [Image; 2],
+    history: History,
+}
+
+impl Source {
+    pub(crate) fn of(state: &State) -> io::Result<Self> {
+        Ok(Source {
+            images: [state.image()?, state.image()?],
+            history: state.history(),
+        })
+    }
+}
+
 /// A backup that is ready to be written in one pass.
 pub(crate) struct Prepared {
     image: Image,
+    source_hash: u32,
     /// `None` for the stream format.
     meta: Option<bolt::Meta>,
 }
 
 impl Prepared {
-    /// Goes through the state once, to learn what the backup must begin with. The two images must be
-    /// of the same state. Writes as many bytes to `measure` as the backup has.
+    /// Goes through the state, to learn its hash and what the backup must begin with. Writes as many
+    /// bytes to `measure` as the backup has, and ends early if flushing it fails.
     pub(crate) fn new(
-        [first, image]: [Image; 2],
+        source: Source,
         cluster_version: u32,
         measure: &mut dyn Write,
     ) -> io::Result<Self> {
-        if cluster_version < ETCD_BACKUPS_SINCE_VERSION {
-            return stream(first, measure).map(|()| Prepared { image, meta: None });
-        }
-        let meta = export::write_buckets(first, measure)?;
-        meta.write(measure)?;
-        let meta = Some(meta);
-        Ok(Prepared { image, meta })
+        let [first, image] = source.images;
+        let source_hash = source.history.hash_keys(&mut || measure.flush())?;
+        let meta = if cluster_version < ETCD_BACKUPS_SINCE_VERSION {
+            stream(first, Some(source_hash), measure)?;
+            None
+        } else {
+            let meta = export::write_buckets(first, source_hash, measure)?;
+            meta.write(measure)?;
+            Some(meta)
+        };
+        Ok(Prepared {
+            image,
+            source_hash,
+            meta,
+        })
     }
 
     pub(crate) fn write(self, to: &mut dyn Write) -> io::Result<()> {
         let Some(meta) = self.meta else {
-            return stream(self.image, to);
+            return stream(self.image, Some(self.source_hash), to);
         };
         meta.write(to)?;
-        if export::write_buckets(self.image, to)? != meta {
+        if export::write_buckets(self.image, self.source_hash, to)? != meta {
             return Err(io::Error::other("two images of the same state differ"));
         }
         Ok(())
     }
 }
 
-/// Writes a backup in the stream format.
+/// Writes a backup in the stream format. Unlike [`save_state`], it records no hash for
+/// [`check_against_source`].
 pub fn write(image: Image, to: &mut (impl Write + Seek)) -> io::Result<()> {
-    stream(image, to)
+    stream(image, None, to)
 }
 
-fn stream(image: Image, to: &mut dyn Write) -> io::Result<()> {
-    let mut counted = Counted { to, length: 0 };
-    image(&mut counted)?;
-    let Counted { to, length } = counted;
-    let zeros = (length + LENGTH).next_multiple_of(BLOCK) - LENGTH - length;
-    io::copy(&mut io::repeat(0).take(zeros), to)?;
+fn stream(image: Image, source_hash: Option<u32>, to: &mut dyn Write) -> io::Result<()> {
+    let mut to = Counted { to, length: 0 };
+    image(&mut to)?;
+    let length = to.length;
+    if let Some(hash) = source_hash {
+        to.write_all(SOURCE_HASH.as_bytes())?;
+        to.write_all(&hash.to_le_bytes())?;
+    }
+    let zeros = (to.length + LENGTH).next_multiple_of(BLOCK) - LENGTH - to.length;
+    io::copy(&mut io::repeat(0).take(zeros), &mut to)?;
     to.write_all(&length.to_le_bytes())
 }
 
@@ -161,7 +194,7 @@ pub fn save(image: Image, file: &mut File) -> io::Result<()> {
 /// depends on the cluster version of `state`.
 pub fn save_state(state: &State, file: &mut File) -> io::Result<()> {
     let version = state.version().load(Ordering::Relaxed);
-    let backup = Prepared::new([state.image()?, state.image()?], version, &mut io::sink())?;
+    let backup = Prepared::new(Source::of(state)?, version, &mut io::sink())?;
     let mut buffered = BufWriter::with_capacity(1 << 16, &mut *file);
     backup.write(&mut buffered)?;
     buffered.into_inner().map_err(io::Error::from)?;
@@ -181,7 +214,11 @@ fn append_hash(file: &mut File) -> io::Result<()> {
 /// Fails if the file is damaged or not a snapshot of this program or of etcd, or if the directory
 /// already has a member.
 pub fn restore(file: &Path, directory: &Path) -> Result<(), RestoreError> {
-    let state = open(file).and_then(|mut image| State::restore(&mut image));
+    let state = open(file).and_then(|mut image| {
+        let state = State::restore(&mut image)?;
+        let hash = state.history().hash_keys(&mut || Ok(()))?;
+        check_against_source(file, hash).map(|()| state)
+    });
     let state = state.map_err(|error| RestoreError::File(file.into(), error))?;
     create_member(state, directory)
 }
@@ -200,9 +237,7 @@ pub fn open(file: &Path) -> io::Result<impl BufRead + use<>> {
 /// Fails if the file is damaged, or has another format. So may the reader.
 pub fn open_with(path: &Path, check: HashCheck) -> io::Result<(impl BufRead + use<>, Origin)> {
     let mut file = File::open(path)?;
-    let mut start = Vec::new();
-    (&file).take(BLOCK).read_to_end(&mut start)?;
-    let is_database = bolt::has_magic(&start);
+    let is_database = begins_as_database(&file)?;
     let size = check_size_and_hash(&mut file, is_database, check)?;
     let (state, origin): (Box<dyn Read + Send + Sync>, _) = if is_database {
         // All hosts must derive the same key, and only those who have the file may be able to. The
@@ -220,14 +255,53 @@ pub fn open_with(path: &Path, check: HashCheck) -> io::Result<(impl BufRead + us
         let (import, origin) = Import::new(Database::open(file, size)?, token_key)?;
         (Box::new(import), origin)
     } else {
-        let mut length = [0; 8];
-        file.seek(SeekFrom::Start(size - LENGTH))?;
-        file.read_exact(&mut length)?;
+        let length = state_length(&mut file, size)?;
         file.rewind()?;
-        let length = u64::from_le_bytes(length).min(size);
         (Box::new(file.take(length)), Origin::Stream)
     };
     Ok((BufReader::new(state), origin))
+}
+
+/// Compares `restored`, the [hash](raft_kv_store::View::hash) of the keys that a backup has given,
+/// with that of the store that the backup came from. As in `HashKV`, 1 may stand for 0. A file of
+/// etcd or of an older program records no such hash, and passes.
+///
+/// # Errors
+/// Fails if the hashes differ, or if the file cannot be read.
+pub fn check_against_source(path: &Path, restored: u32) -> io::Result<()> {
+    let mut file = File::open(path)?;
+    let is_database = begins_as_database(&file)?;
+    let size = check_size_and_hash(&mut file, is_database, HashCheck::Skipped)?;
+    let recorded = if is_database {
+        import::source_hash(&mut Database::open(file, size)?)?
+    } else {
+        let (length, mut padding) = (state_length(&mut file, size)?, Vec::new());
+        file.seek(SeekFrom::Start(length))?;
+        file.take(BLOCK).read_to_end(&mut padding)?;
+        padding.strip_prefix(SOURCE_HASH.as_bytes()).map(Vec::from)
+    };
+    match recorded.and_then(|it| Some(u32::from_le_bytes(*it.first_chunk()?))) {
+        Some(source) if source.max(1) != restored.max(1) => Err(invalid(format!(
+            "the keys in the file have the hash {restored}, but those of the store that it came \
+             from had {source}. Take a backup from another member, or pass --skip-hash-check to \
+             use this one anyway"
+        ))),
+        _ => Ok(()),
+    }
+}
+
+fn begins_as_database(file: &File) -> io::Result<bool> {
+    let mut start = Vec::new();
+    file.take(BLOCK).read_to_end(&mut start)?;
+    Ok(bolt::has_magic(&start))
+}
+
+/// The length of the state in a backup of `size` bytes in the stream format.
+fn state_length(file: &mut File, size: u64) -> io::Result<u64> {
+    let mut length = [0; 8];
+    file.seek(SeekFrom::Start(size - LENGTH))?;
+    file.read_exact(&mut length)?;
+    Ok(u64::from_le_bytes(length).min(size))
 }
 
 /// Returns the size of the backup, without its hash.

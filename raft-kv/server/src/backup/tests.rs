@@ -62,8 +62,7 @@ fn snapshot(state: &State) -> Vec<u8> {
 
 fn backup(state: &State, cluster_version: u32) -> Vec<u8> {
     let (mut measured, mut file) = (Vec::new(), Vec::new());
-    let images = [state.image().unwrap(), state.image().unwrap()];
-    let backup = Prepared::new(images, cluster_version, &mut measured);
+    let backup = Prepared::new(Source::of(state).unwrap(), cluster_version, &mut measured);
     backup.unwrap().write(&mut file).unwrap();
     assert_eq!(measured.len(), file.len());
     file
@@ -107,6 +106,25 @@ fn a_backup_in_etcds_format_gives_back_every_byte_of_the_state() {
         assert_eq!(users_locked_out_of_etcd(&restored), ["root"]);
         assert!(backup(&state, 2).starts_with(&snapshot(&state)));
     }
+}
+
+#[test]
+fn a_backup_that_differs_from_its_store_is_refused_despite_its_checksum() -> io::Result<()> {
+    let (state, earlier) = (random_state(1, 30, 8), random_state(1, 20, 8));
+    for version in [2, 3] {
+        let restore_copy_of = |copied| {
+            let (mut source, directory) = (Source::of(copied)?, tempfile::tempdir()?);
+            source.history = state.history();
+            let mut file = tempfile::NamedTempFile::new()?;
+            Prepared::new(source, version, &mut io::sink())?.write(&mut file)?;
+            append_hash(file.as_file_mut())?;
+            restore(file.path(), directory.path()).map_err(io::Error::other)
+        };
+        restore_copy_of(&state)?;
+        let why = restore_copy_of(&earlier).unwrap_err().to_string();
+        assert!(why.contains("the store that it came from"), "{why}");
+    }
+    Ok(())
 }
 
 #[test]

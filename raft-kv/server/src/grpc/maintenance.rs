@@ -6,7 +6,6 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use raft_node::Machine;
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Request, Response, Status};
 
@@ -204,13 +203,13 @@ impl Maintenance for MaintenanceService {
     ) -> Result<Response<Self::SnapshotStream>, Status> {
         let member = self.member.for_request(&request);
         let slot = watchdog::admit(&member.watchdog().backups, "backups").await?;
-        let images = member.node().read(|state| {
+        let source = member.node().read(|state| {
             let revision = state.reader().view()?.revision();
             let locked_out = backup::users_locked_out_of_etcd(state);
-            io::Result::Ok(([state.image()?, state.image()?], revision, locked_out))
+            io::Result::Ok((backup::Source::of(state)?, revision, locked_out))
         });
-        let images = images.await.map_err(errors::from_node)?;
-        let (images, revision, locked_out) = images.map_err(|error| errors::from_io(&error))?;
+        let source = source.await.map_err(errors::from_node)?;
+        let (source, revision, locked_out) = source.map_err(|error| errors::from_io(&error))?;
         // The image contains password hashes. So check again whether the client needs a token:
         // authentication may have been enabled since the request was accepted.
         member.recheck_auth()?;
@@ -223,7 +222,7 @@ impl Maintenance for MaintenanceService {
         }
         let write = move |client: &mut transfer::Outlet| {
             let _slot = slot;
-            let backup = client.measure(|to| backup::Prepared::new(images, version, to))?;
+            let backup = client.measure(|to| backup::Prepared::new(source, version, to))?;
             backup.write(client)
         };
         let header = member.header(revision);

@@ -85,14 +85,15 @@ struct Measuring<'o>(&'o mut Outlet);
 
 impl Write for Measuring<'_> {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        if self.0.pieces.is_closed() {
-            return Err(io::ErrorKind::BrokenPipe.into());
-        }
+        self.flush()?;
         self.0.remaining += bytes.len() as u64;
         Ok(bytes.len())
     }
 
     fn flush(&mut self) -> io::Result<()> {
+        if self.0.pieces.is_closed() {
+            return Err(io::ErrorKind::BrokenPipe.into());
+        }
         Ok(())
     }
 }

@@ -23,7 +23,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 
 use bytes::Bytes;
-use raft_kv_store::{CLUSTER_VERSION, Reader, Store, api};
+use raft_kv_store::{CLUSTER_VERSION, History, Reader, Store, api};
 use raft_node::{Context, Image, Machine};
 use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
@@ -216,6 +216,11 @@ impl State {
     /// Returns a reader for the keys. The reader can be used on any thread.
     pub fn reader(&self) -> Reader {
         self.store.reader()
+    }
+
+    /// The history of the keys, up to the last command.
+    pub(crate) fn history(&self) -> History {
+        self.store.history()
     }
 
     /// Returns a receiver that tracks the records.
