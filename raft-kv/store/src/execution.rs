@@ -11,7 +11,7 @@ use crate::api::{Answer, Delete, Event, KeyValue, Keys, LeaseId, Put, Revision};
 use crate::changes::layer::Previous;
 use crate::locks::{read, write};
 use crate::reader::View;
-use crate::reader::budget::{self, Budget};
+use crate::reader::budget::Budget;
 use crate::state::State;
 
 /// A command in progress. Its changes go to the newest layer of the view, where no reader sees them
@@ -95,7 +95,7 @@ impl Execution {
         if let Some(kv) = &previous {
             // A value that is kept is written again, so it counts like one that is returned.
             self.budget.spend(kv);
-            self.budget.charge(1, budget::size(kv));
+            self.budget.charge(1, kv.answer_size());
         }
         Ok((previous, true))
     }

@@ -134,8 +134,19 @@ impl Account {
 
     /// Reserves the memory for a medium answer if that takes no waiting. Returns whether it has.
     pub(crate) fn try_reserve_medium(&self) -> bool {
-        let memory = Arc::clone(&self.budget().free).try_acquire_many_owned(MEDIUM_SHARE);
-        let (mut reservation, is_stream) = (self.reservation(), false);
+        let is_stream = false;
+        self.try_reserve(MEDIUM_SHARE, is_stream)
+    }
+
+    /// Reserves the memory of a `RangeStream` if that takes no waiting. Returns whether it has.
+    pub(crate) fn try_reserve_stream(&self) -> bool {
+        let is_stream = true;
+        self.try_reserve(STREAM_SHARE, is_stream)
+    }
+
+    fn try_reserve(&self, bytes: u32, is_stream: bool) -> bool {
+        let memory = Arc::clone(&self.budget().free).try_acquire_many_owned(bytes);
+        let mut reservation = self.reservation();
         *reservation = memory.ok().map(|memory| Reservation { memory, is_stream });
         reservation.is_some()
     }

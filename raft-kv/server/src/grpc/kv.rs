@@ -236,6 +236,11 @@ fn answered<T>(result: io::Result<Result<T, api::Error>>) -> Result<T, Status> {
     result.map_err(errors::from_store)
 }
 
+/// Whether an answer with these keys needs no reservation.
+pub(super) fn is_small(kvs: &[api::KeyValue]) -> bool {
+    kvs.iter().map(api::KeyValue::answer_size).sum::<usize>() <= Size::Small.max_bytes()
+}
+
 /// Reads a range, unless its keys and values take more than `max_bytes`.
 async fn read_range(
     member: &Member,
@@ -263,11 +268,7 @@ async fn read_range(
     let run = move |view: &View, bytes| view.range_within(&range, max_bytes.min(bytes));
     match read_in_budget(member, account, size, run).await? {
         (revision, Ok(found)) => {
-            let sizes = found
-                .kvs
-                .iter()
-                .map(|kv| size_of_val(kv) + kv.key.len() + kv.value.len());
-            if sizes.sum::<usize>() <= Size::Small.max_bytes() {
+            if is_small(&found.kvs) {
                 // Without a reservation, the answer goes straight to the connection.
                 account.reserve(Size::Small).await;
             }

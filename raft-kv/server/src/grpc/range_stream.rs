@@ -27,6 +27,9 @@ pub(super) const PATH: &str = "/etcdserverpb.KV/RangeStream";
 
 type Answers = mpsc::Sender<Result<RangeStreamResponse, Status>>;
 
+/// Some keys, and whether more follow.
+type Page = (Vec<api::KeyValue>, bool);
+
 /// Serves the call, and checks the permission for it.
 #[derive(Clone)]
 pub(super) struct RangeStream {
@@ -91,25 +94,26 @@ async fn open(
     }
     member.activity().ranges.inc();
     let (answers, stream) = mpsc::channel(1);
-    let whole = range.clone();
-    let small = kv::read(member.local_view()?, move |view| {
-        Ok(match view.range_within(&whole, SMALL_ANSWER)? {
-            Err(api::Error::AnswerTooLarge) => Ok(None),
-            found => found.map(Some),
-        })
-    });
-    if let (revision, Some(found)) = small.await? {
+    if range.count_only {
+        let counted = kv::read(member.local_view()?, move |view| view.range(&range));
+        let (revision, found) = counted.await?;
         // The channel has room for one message.
         let _ = answers.try_send(Ok(message(convert::found(member.header(revision), found))));
         return Ok(ReceiverStream::new(stream));
     }
-    account.reserve_stream().await;
-    let revision = member.local_view()?.revision();
+    let (mut revision, mut first) = read_page(&member, &range, SMALL_ANSWER).await?;
+    // A small page has reached the end of the range, or its limit.
+    if !kv::is_small(&first.0) && !account.try_reserve_stream() {
+        // A call holds nothing while it waits.
+        drop(first);
+        account.reserve_stream().await;
+        (revision, first) = read_page(&member, &range, RANGE_STREAM_CHUNK).await?;
+    }
     if range.revision <= 0 {
         range.revision = revision;
     }
     tokio::spawn(async move {
-        let last = send_chunks(&member, range, &answers).await;
+        let last = send_chunks(&member, range, first, &answers).await;
         let last = last.map(|found| message(convert::found(member.header(revision), found)));
         // The client may have left.
         let _ = answers.send(last).await;
@@ -121,15 +125,11 @@ async fn open(
 async fn send_chunks(
     member: &Member,
     mut range: Range,
+    (mut kvs, mut more): Page,
     answers: &Answers,
 ) -> Result<Found, Status> {
     let mut total = 0;
     loop {
-        let rest = range.clone();
-        let page = kv::read(member.local_view()?, move |view| {
-            view.page(&rest, RANGE_STREAM_CHUNK)
-        });
-        let (_, (kvs, more)) = page.await?;
         let length = i64::try_from(kvs.len()).unwrap_or(i64::MAX);
         total += length;
         let Some(last) = kvs.last().filter(|_| more) else {
@@ -151,11 +151,26 @@ async fn send_chunks(
         });
         let sent = answers.send(Ok(chunk)).await;
         sent.map_err(|_| Status::cancelled("the client has left"))?;
+        (_, (kvs, more)) = read_page(member, &range, RANGE_STREAM_CHUNK).await?;
     }
 }
 
+/// Reads the first keys of a range. Also returns the store's revision.
+async fn read_page(
+    member: &Member,
+    range: &Range,
+    max_bytes: usize,
+) -> Result<(i64, Page), Status> {
+    let range = range.clone();
+    kv::read(member.local_view()?, move |view| {
+        view.page(&range, max_bytes)
+    })
+    .await
+}
+
 async fn count(member: &Member, mut range: Range) -> Result<Found, Status> {
-    range.count_only = true;
+    // Unlike `count_only`, a limit lets the store reuse the count of a list's earlier page.
+    (range.limit, range.keys_only) = (1, true);
     let counted = kv::read(member.local_view()?, move |view| view.range(&range));
     Ok(counted.await?.1)
 }

@@ -17,7 +17,7 @@ use crate::error::Failure;
 use crate::execution::Execution;
 use crate::locks::read;
 use crate::reader::View;
-use crate::reader::budget::{self, Budget};
+use crate::reader::budget::Budget;
 use crate::reader::range;
 
 impl Compare {
@@ -142,7 +142,7 @@ impl Execution {
                 keys += 1;
                 if all {
                     let kv = self.state().load(item)?;
-                    bytes += budget::size(&kv);
+                    bytes += kv.answer_size();
                     all = compare.holds(Some(&kv));
                 }
                 Ok(())

@@ -12,9 +12,11 @@ pub(crate) const METADATA: usize = 32;
 /// Visiting a key takes about as long as copying this many bytes.
 const VISIT: usize = 256;
 
-/// The size of a key in an answer, in bytes.
-pub(crate) fn size(kv: &KeyValue) -> usize {
-    kv.key.len() + kv.value.len() + METADATA
+impl KeyValue {
+    /// What this key counts towards the limit on an answer, in bytes.
+    pub fn answer_size(&self) -> usize {
+        self.key.len() + self.value.len() + METADATA
+    }
 }
 
 /// What a request may still use.
@@ -79,7 +81,9 @@ impl Budget {
 
     /// Charges for a key in the answer. Returns whether it fits.
     pub(crate) fn spend(&mut self, kv: &KeyValue) -> bool {
-        self.answer = self.answer.and_then(|left| left.checked_sub(size(kv)));
+        self.answer = self
+            .answer
+            .and_then(|left| left.checked_sub(kv.answer_size()));
         self.answer.is_some()
     }
 

@@ -126,7 +126,7 @@ impl View {
             } else {
                 self.state.load(item)?
             };
-            bytes += budget::size(&kv);
+            bytes += kv.answer_size();
             kvs.push(kv);
             Ok(ControlFlow::Continue(()))
         })?;
@@ -147,7 +147,7 @@ impl View {
             return Ok(found);
         }
         let (kvs, more) = self.first_keys(range, at, max_bytes)?;
-        if kvs.iter().map(budget::size).sum::<usize>() > max_bytes {
+        if kvs.iter().map(KeyValue::answer_size).sum::<usize>() > max_bytes {
             return Err(Error::AnswerTooLarge.into());
         }
         let count = if more {
@@ -213,7 +213,7 @@ fn sort(kept: &mut [Kept], range: &Range, rules: Rules) {
 /// The size of the keys in `kept` that are in memory, in bytes.
 fn loaded_bytes(kept: &[Kept]) -> usize {
     let size = |(_, item): &Kept| match item {
-        Item::Loaded(kv) => budget::size(kv),
+        Item::Loaded(kv) => kv.answer_size(),
         Item::Stored(_) => 0,
     };
     kept.iter().map(size).sum()
@@ -239,7 +239,7 @@ pub(crate) fn read(
         count += 1;
         // The scan reads the value of a single key even to count it.
         if let (Item::Loaded(kv), true) = (&item, range.count_only && range.keys.is_one()) {
-            bytes_read += budget::size(kv);
+            bytes_read += kv.answer_size();
         }
         if range.count_only {
             return Ok(ControlFlow::Continue(()));
@@ -250,7 +250,7 @@ pub(crate) fn read(
             } else {
                 state.load(item)?
             };
-            bytes_read += budget::size(&kv);
+            bytes_read += kv.answer_size();
             if !range.passes(&kv) {
                 return Ok(ControlFlow::Continue(()));
             }
@@ -258,7 +258,7 @@ pub(crate) fn read(
                 kv.value = Bytes::new();
             }
             if !is_in_order || kept.len() < limit {
-                bytes_kept += budget::size(&kv);
+                bytes_kept += kv.answer_size();
             }
             item = Item::Loaded(kv);
         }
@@ -295,7 +295,7 @@ pub(crate) fn read(
     for (_, item) in kept {
         let mut kv = state.load(item)?;
         if !needs_record {
-            bytes_read += budget::size(&kv);
+            bytes_read += kv.answer_size();
         }
         if range.keys_only {
             kv.value = Bytes::new();

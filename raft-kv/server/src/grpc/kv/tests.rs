@@ -3,7 +3,8 @@ use std::time::Duration;
 use tokio::time::timeout;
 
 use super::*;
-use crate::limits::MAX_REQUEST;
+use crate::grpc::answers::Budget;
+use crate::limits::{MAX_REQUEST, MEDIUM_SHARE, SMALL_ANSWER};
 use crate::proto::etcdserverpb::response_op::Response as Answered;
 use crate::proto::etcdserverpb::{PutRequest, RequestOp};
 use crate::testing::member;
@@ -263,6 +264,25 @@ async fn a_range_that_is_too_large_is_refused_with_the_remedy() {
     let refused = refused.expect_err("the answer is too large");
     assert_eq!(refused.code(), tonic::Code::ResourceExhausted);
     assert!(refused.message().contains("in pages"), "{refused}");
+    member.node().stop().await;
+}
+
+#[tokio::test]
+async fn only_a_large_list_keeps_its_reservation() {
+    let (member, _directory) = member().await;
+    let kv = KvService::new(member.clone());
+    // The key and its metadata take 33 bytes.
+    for (length, reserved) in [(SMALL_ANSWER - 33, 0), (SMALL_ANSWER - 32, MEDIUM_SHARE)] {
+        let mut request = put("a", "");
+        request.value = vec![0; length].into();
+        kv.put(Request::new(request)).await.expect("a quorum");
+        let budget = Arc::<Budget>::default();
+        let account = Account::new(Arc::clone(&budget));
+        let range = convert::range(range("a", "b")).expect("the request is valid");
+        let read = read_range(&member, &account, range, MAX_RANGE).await;
+        assert_eq!(read.expect("the answer fits").1.count, 1);
+        assert_eq!(budget.reserved(), u64::from(reserved));
+    }
     member.node().stop().await;
 }
 
