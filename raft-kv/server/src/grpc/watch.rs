@@ -16,6 +16,7 @@ use tonic::{Request, Response, Status, Streaming};
 
 use crate::errors;
 use crate::limit_log;
+use crate::limits::SMALL_ANSWER;
 use crate::member::Member;
 use crate::proto::etcdserverpb::watch_create_request::FilterType;
 use crate::proto::etcdserverpb::watch_request::RequestUnion;
@@ -186,8 +187,15 @@ impl Client {
     async fn send(&self, revision: Revision, answer: WatchResponse) -> Result<(), End> {
         let header = Some(self.member.header(revision));
         let answer = WatchResponse { header, ..answer };
+        let fills_queue = answer.encoded_len() > SMALL_ANSWER / ANSWERS;
         let sent = self.answers.send(Ok(answer)).await;
-        sent.map_err(|_| End::Closed)
+        sent.map_err(|_| End::Closed)?;
+        if fills_queue {
+            // Read no further events until the connection has taken these.
+            let emptied = self.answers.reserve_many(ANSWERS).await;
+            drop(emptied.map_err(|_| End::Closed)?);
+        }
+        Ok(())
     }
 
     async fn request(&mut self, request: WatchRequest) -> Result<(), End> {

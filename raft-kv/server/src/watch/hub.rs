@@ -17,10 +17,15 @@ use super::previous::Completing;
 use super::stream::{History, News, Step, Stream};
 use super::table::{Full, Limits, Table, WatchId};
 use super::{Changes, Reader};
+use crate::limits::SMALL_ANSWER;
 
 /// The size limit for one read of the history, in bytes. A read that reaches the limit still
 /// finishes the current revision.
 const READ: usize = 1 << 20;
+
+/// The same limit for a stream that catches up. Any number of streams may do so, and each keeps what
+/// it has read until its client takes it, so their answers must be small ones.
+const STREAM_READ: usize = SMALL_ANSWER / 2;
 
 /// The maximum number of streams that read the history at the same time. Without this limit, these
 /// reads would hold up new writes when many clients reconnect after a failure.
@@ -331,7 +336,7 @@ async fn read(hub: Arc<Shared>, from: Revision) -> io::Result<History> {
     let reader = hub.reader.clone();
     let read = move || {
         let until = *reader.progress().borrow();
-        match reader.bare_events(from, READ)? {
+        match reader.bare_events(from, STREAM_READ)? {
             Ok(changes) => Ok(History::Changes { changes, until }),
             Err(Error::Compacted) => {
                 let first = reader.view()?.compacted().unwrap_or(from);
@@ -451,6 +456,17 @@ mod tests {
         watched.expect("there are few watches");
         assert_eq!(values(&mut events, 3).await, ["2", "3", "4"]);
         assert_eq!(next(&mut late).await, News::Compacted(0, 4));
+    }
+
+    #[tokio::test]
+    async fn a_watch_catches_up_in_small_answers() {
+        let mut store = Store::in_memory();
+        let value = &*"v".repeat(SMALL_ANSWER / 10).leak();
+        (0..20).for_each(|_| put(&mut store, value));
+        let mut events = Hub::start(store.reader(), Limits::default()).subscribe();
+        let watched = events.watch_bare(0, Keys::one("a"), 1);
+        watched.expect("this is the only watch");
+        assert!(values(&mut events, 1).await.len() < 10);
     }
 
     #[tokio::test]

@@ -12,11 +12,12 @@ use tokio::sync::Semaphore;
 use tokio::task::{JoinHandle, spawn_blocking};
 
 use super::{Reader, WatchId};
+use crate::limits::SMALL_ANSWER;
 
 /// Events are returned in parts. This is the size limit for the previous values in one part, in
 /// bytes. A part that reaches the limit still finishes the current revision. Small events can have
 /// large previous values, so the limit of the mailbox is not enough.
-const PART: usize = 1 << 20;
+const PART: usize = SMALL_ANSWER / 2;
 
 /// The limit for the number of events in one part. A part that reaches the limit still finishes the
 /// current revision.
