@@ -29,7 +29,7 @@ tests:
       - series: etcd_mvcc_db_total_size_in_bytes{job="raft-kv"}
         values: 1e6+1e3x60 1e8+1e8x60
       - series: etcd_mvcc_db_total_size_in_use_in_bytes{job="raft-kv"}
-        values: 1e6+0x120
+        values: 1e6+0x60 1e8+1e8x60
       - series: etcd_server_quota_backend_bytes{job="raft-kv"}
         values: 2147483648+0x120
       - series: raft_kv_disk_free_bytes{job="raft-kv"}

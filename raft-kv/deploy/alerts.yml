@@ -80,12 +80,12 @@ groups:
       # Without a quota, the metric and the ratio are negative.
       - alert: RaftKvQuotaAlmostReached
         expr: >-
-          etcd_mvcc_db_total_size_in_bytes{job="raft-kv"}
+          etcd_mvcc_db_total_size_in_use_in_bytes{job="raft-kv"}
           / etcd_server_quota_backend_bytes{job="raft-kv"} > 0.8
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: The store of {{ $labels.instance }} takes over 80% of its quota. Compact and defragment it.
+          summary: The store of {{ $labels.instance }} takes over 80% of its quota. Delete keys and compact it.
 
       - alert: RaftKvNoSpace
         expr: max(etcd_debugging_server_alarms{job="raft-kv", alarm_type="NOSPACE"}) > 0

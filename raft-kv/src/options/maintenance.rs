@@ -12,7 +12,7 @@ use super::values::interval;
 #[group(id = "maintenance")]
 #[non_exhaustive]
 pub struct MaintenanceOptions {
-    /// Raise the NOSPACE alarm when the store takes more than this. 0 selects the default of 2 GiB,
+    /// Raise the NOSPACE alarm when the data and its history exceed this. 0 selects the default of 2 GiB,
     /// and a negative number disables the quota
     #[arg(long, value_name = "BYTES", env = "ETCD_QUOTA_BACKEND_BYTES")]
     #[arg(default_value_t = 0, allow_negative_numbers = true)]

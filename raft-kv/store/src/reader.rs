@@ -368,6 +368,11 @@ impl View {
         self.extras.get(name).cloned()
     }
 
+    /// The number of changes in the file, including compacted ones that are not deleted yet.
+    pub fn stored_changes(&self) -> u64 {
+        self.state.saved.rows
+    }
+
     /// Returns two sizes in bytes: the [disk usage](Reader::disk_usage) including free pages, and
     /// the size of the keys and values alone.
     pub fn size(&self) -> io::Result<(u64, u64)> {

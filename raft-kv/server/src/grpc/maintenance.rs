@@ -97,7 +97,7 @@ impl Maintenance for MaintenanceService {
         let status = self.member.node().status().await;
         let status = status.ok_or_else(errors::stopped)?;
         let view = self.view()?;
-        let (total, used) = view.size().map_err(|error| errors::from_io(&error))?;
+        let (total, used) = space::sizes(&view).map_err(|error| errors::from_io(&error))?;
         let no_leader = status
             .leader
             .is_none()

@@ -62,7 +62,7 @@ pub(super) async fn sample(scrape: &mut Scrape, member: &Member, directory: Opti
         );
     }
     if let Ok(view) = member.reader().view()
-        && let Ok((total, used)) = view.size()
+        && let Ok((total, used)) = space::sizes(&view)
     {
         scrape.set(catalog::DATABASE_SIZE, total);
         scrape.set(catalog::DATABASE_USED, used);

@@ -125,7 +125,7 @@ catalog! {
     DATABASE_USED: gauge etcd_mvcc_db_total_size_in_use_in_bytes
         "The used size of the database."
     QUOTA: gauge etcd_server_quota_backend_bytes
-        "The size of the database at which writes stop. Negative if there is no quota."
+        "The used size of the database at which writes stop. Negative if there is no quota."
     DATA_BYTES: gauge raft_kv_data_bytes
         "The disk space that the files in the data directory take."
     LOG_BYTES: gauge raft_kv_log_bytes

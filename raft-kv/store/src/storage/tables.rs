@@ -14,8 +14,8 @@ use std::sync::{Arc, OnceLock};
 
 use bytes::Bytes;
 use redb::{
-    Database, ReadOnlyTable, ReadTransaction, ReadableDatabase, ReadableTable, Table,
-    TableDefinition, TableError, WriteTransaction,
+    Database, ReadOnlyTable, ReadTransaction, ReadableDatabase, ReadableTable,
+    ReadableTableMetadata, Table, TableDefinition, TableError, WriteTransaction,
 };
 
 use crate::api::{KeyValue, LeaseId, Revision};
@@ -122,6 +122,8 @@ pub(crate) struct Saved {
     /// The total size of the keys and values that are still in the file, in bytes. Only changes up
     /// to the revision `indexed` count.
     pub(crate) bytes: u64,
+    /// The number of changes in the file.
+    pub(crate) rows: u64,
 }
 
 /// The tables of a read transaction.
@@ -145,8 +147,10 @@ impl Saved {
         file.with_database(|database| {
             let txn = database.begin_read().map_err(failed)?;
             let meta = txn.open_table(META).map_err(failed)?;
+            let tables = Tables::read(&txn, file)?;
             Ok(Saved {
-                tables: Some(Tables::read(&txn, file)?).into(),
+                rows: tables.changes.len().map_err(failed)?,
+                tables: Some(tables).into(),
                 file: file.clone(),
                 indexed: number(&meta, "indexed")?.unwrap_or(1),
                 cleaned: number(&meta, "cleaned")?.unwrap_or(0),

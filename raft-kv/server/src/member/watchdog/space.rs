@@ -14,7 +14,7 @@ use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use bytes::Bytes;
-use raft_kv_store::Reader;
+use raft_kv_store::{Reader, View};
 use tokio::time::sleep;
 use tonic::Status;
 
@@ -47,12 +47,27 @@ const IDLE: Duration = Duration::from_millis(250);
 const SHORT: &[u8] = b"short";
 pub(crate) const ALARMED: &[u8] = b"alarmed";
 
+/// The least that a change takes in etcd's file besides its key and its value, in bytes: bbolt's
+/// element, the revision of a deletion, and the tag and the length of the key.
+const CHANGE_OVERHEAD: u64 = 16 + 18 + 2;
+
+/// Returns `dbSize` and `dbSizeInUse`, in bytes.
+///
+/// The quota limits the second. It counts only what etcd's file would have to contain too, so a
+/// store that fits a quota there fits it here. Our file also has the index, which etcd keeps in
+/// memory.
+pub(crate) fn sizes(view: &View) -> io::Result<(u64, u64)> {
+    let (size, data) = view.size()?;
+    let used = data + view.stored_changes() * CHANGE_OVERHEAD;
+    Ok((size.max(used), used))
+}
+
 /// A measurement, in bytes.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Usage {
     /// What the store takes on the disk.
     pub(super) size: u64,
-    /// The keys and values, including their history.
+    /// What counts towards the quota: see [`sizes`].
     pub(super) used: u64,
     pub(super) free: u64,
     pub(super) capacity: u64,
@@ -60,7 +75,7 @@ pub(super) struct Usage {
 
 impl Usage {
     fn measure(reader: &Reader, directory: &Path) -> io::Result<Self> {
-        let (size, used) = reader.view()?.size()?;
+        let (size, used) = sizes(&reader.view()?)?;
         // Some file systems report no size. The quota still applies there.
         let disk = fs4::statvfs(directory).ok();
         let disk = disk.filter(|disk| disk.total_space() > 0);
@@ -140,8 +155,8 @@ fn new_default(recorded: Option<u64>, size: u64, cluster_version: u32) -> Option
 
 /// Lets the member accept puts at once if its store has shrunk below the quota.
 pub(crate) fn recheck_quota(member: &Member) {
-    let size = member.reader().view().and_then(|view| view.size());
-    if size.is_ok_and(|(size, _)| quota(member).is_none_or(|quota| size <= quota)) {
+    let measured = member.reader().view().and_then(|view| sizes(&view));
+    if measured.is_ok_and(|(_, used)| quota(member).is_none_or(|quota| used <= quota)) {
         let is_over = &member.watchdog().is_over_quota;
         is_over.store(false, Ordering::Relaxed);
     }
@@ -289,7 +304,7 @@ impl Situation {
     }
 
     fn is_over_quota(&self) -> bool {
-        self.quota.is_some_and(|quota| self.usage.size > quota)
+        self.quota.is_some_and(|quota| self.usage.used > quota)
     }
 
     fn new_default(&self) -> Option<u64> {
@@ -414,7 +429,13 @@ enum Event {
 }
 
 impl Event {
-    fn log(self, member: &Member, Usage { size, free, .. }: Usage) {
+    fn log(
+        self,
+        member: &Member,
+        Usage {
+            size, used, free, ..
+        }: Usage,
+    ) {
         let quota = quota(member);
         match self {
             Event::DefaultQuota(new) if new > DEFAULT_QUOTA_BYTES && quota == Some(new) => {
@@ -440,7 +461,7 @@ impl Event {
                 }
                 match (new.alarm != old.alarm).then_some(new.alarm) {
                     Some(Alarm::UntilDisarmed) => tracing::warn!(
-                        size,
+                        used,
                         quota,
                         "raised the NOSPACE alarm: the store exceeds its quota. Delete keys, \
                          compact and defragment, or raise --quota-backend-bytes. Then run \
@@ -461,7 +482,37 @@ impl Event {
 
 #[cfg(test)]
 mod tests {
+    use raft_kv_store::api::{self, Put};
+    use raft_node::Machine;
+
     use super::*;
+    use crate::state::State;
+
+    #[test]
+    fn the_quota_counts_a_little_less_than_a_densely_packed_file_of_etcd() -> io::Result<()> {
+        for (count, key, value) in [(4000, 90, 0), (500, 90, 1000), (500, 1000, 0)] {
+            let mut state = State::new();
+            state.set_cluster_version(4);
+            for number in 0..count {
+                let put = Put {
+                    key: format!("{:0key$}", number / 3).into(),
+                    value: vec![0; value].into(),
+                    ..Put::default()
+                };
+                state.apply(api::Command::Put(put).into());
+            }
+            state.save(b"")?;
+            let mut file = tempfile::tempfile()?;
+            crate::backup::save_state(&state, &mut file)?;
+            let (_, used) = sizes(&state.reader().view()?)?;
+            let percent = 100 * used / file.metadata()?.len();
+            assert!(
+                (70..100).contains(&percent),
+                "{key} and {value} bytes: {percent}%"
+            );
+        }
+        Ok(())
+    }
 
     #[test]
     fn only_a_store_that_was_large_before_the_upgrade_gets_a_higher_default() {

@@ -50,8 +50,8 @@ impl World {
             reachable: self.cluster.ids(),
             records: self.records(id)?.into(),
             usage: Usage {
-                size: QUOTA + u64::from(self.over_quota == Some(id)),
-                used: 0,
+                size: 2 * QUOTA,
+                used: QUOTA + u64::from(self.over_quota == Some(id)),
                 free: if self.full.contains(&id) { 0 } else { 1 << 30 },
                 capacity: 1 << 30,
             },
