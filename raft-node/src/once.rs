@@ -179,7 +179,8 @@ impl fmt::Display for KeyError {
         f.write_str(match self {
             KeyError::Reused => "the key was used before, for another command",
             KeyError::OutputLost => {
-                "the command was applied before, but its output was too large to be remembered"
+                "the command was applied before, but its output was too large to be remembered, \
+                 or cannot be read back"
             }
         })
     }

@@ -75,7 +75,9 @@ impl Compatibility {
             tried_in: 0,
             inquiries: Inquiries::new::<M::Command>(id, nonce),
             clock: 0,
-            rewrite_defaults: named::rewrite_defaults::<M::Command>,
+            rewrite_defaults: |bytes, schemas, how, budget| {
+                named::rewrite_defaults::<M::Command>(bytes, &[], schemas, how, budget)
+            },
             by_position: |bytes| {
                 encoding::by_position::<MAX_LARGE_VALUE, M::Command>(&named::decode(bytes).ok()?)
             },

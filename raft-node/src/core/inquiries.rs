@@ -3,7 +3,7 @@
 //! One refusal keeps the command out of the log, and a majority of the voters must be known to read
 //! it. A member that does not answer is judged by the schema that it has announced. What that leaves
 //! in doubt is refused, unless the log has a command of the same form, which the member has to read
-//! anyway.
+//! anyway. A part that has another Rust type in that schema is always refused.
 //!
 //! Questions and answers travel as proposals that the recipient takes out. A release that does not
 //! know them appends them to the log, where they have no effect.
@@ -22,7 +22,7 @@ use super::{ELECTION_TICKS, View};
 use crate::codec::MAX_NAMED_VALUE;
 use crate::error::Reason;
 use crate::machine::encoding::Types;
-use crate::named::{self, Doubt};
+use crate::named::{self, Doubt, Schema};
 use crate::replica::{Encoding, Envelope, Members, Notice};
 use crate::store::LogReader;
 
@@ -45,6 +45,10 @@ pub(super) struct Inquiries {
     program: Option<u64>,
     /// The members that may run another program, with their types if they have announced any.
     strangers: BTreeMap<NodeId, Option<Arc<Types>>>,
+    /// The schema of this program's commands.
+    schema: Schema,
+    /// A member whose state would differ from ours after the same commands, and why.
+    conflict: Option<(NodeId, String)>,
     absent: BTreeSet<NodeId>,
     conf_state: ConfState,
     /// By the sequence number of the command.
@@ -67,8 +71,8 @@ struct Inquiry {
     due: u64,
     /// Each with the label of the program that gave it.
     answers: BTreeMap<NodeId, (Option<u64>, Result<(), String>)>,
-    /// The doubts about each member that had to be judged by its schema.
-    doubts: BTreeMap<NodeId, Vec<Doubt>>,
+    /// The doubts about each member that had to be judged by its schema, and any other Rust type.
+    doubts: BTreeMap<NodeId, (Vec<Doubt>, Option<String>)>,
 }
 
 /// Whether a member answers questions. One that has announced nothing may.
@@ -94,6 +98,8 @@ impl Inquiries {
             id,
             program: None,
             strangers: BTreeMap::new(),
+            schema: Schema::default(),
+            conflict: None,
             absent: BTreeSet::new(),
             conf_state: ConfState::default(),
             open: BTreeMap::new(),
@@ -123,6 +129,11 @@ impl Inquiries {
         self.conf_state.clone_from(&members.conf_state);
         if self.strangers != strangers {
             (self.strangers, self.searched) = (strangers, 0);
+            self.schema.clone_from(&own.command);
+            self.conflict = self
+                .strangers
+                .iter()
+                .find_map(|(id, types)| Some((*id, own.state.conflict(&types.as_ref()?.state)?)));
             // The answers may be those of programs that no longer run.
             self.open.clear();
             self.absent.clear();
@@ -166,6 +177,10 @@ impl Inquiries {
         let Some(inquiry) = self.open.get_mut(&sequence) else {
             return Poll::Pending;
         };
+        if let Some((node, why)) = &self.conflict {
+            let (node, why) = (*node, format!("in the state, {why}"));
+            return Poll::Ready(Err(Reason::Incompatible { node, why }));
+        }
         let (age, is_due) = (now - inquiry.began, inquiry.due <= now);
         if is_due {
             inquiry.due = now + age.clamp(2, DOUBT_TICKS);
@@ -181,7 +196,7 @@ impl Inquiries {
                 if !(self.fits_first_decoder)(command) {
                     return refusal(node, "its release of raft-node does not support this type");
                 }
-                if let Some(why) = inquiry.doubt(node, types, &self.forms) {
+                if let Some(why) = inquiry.doubt(node, types, &self.schema, &self.forms) {
                     return refusal(node, &why);
                 }
                 continue;
@@ -207,7 +222,7 @@ impl Inquiries {
             }
             if !self.absent.contains(&node) {
                 must_wait = true;
-            } else if let Some(why) = inquiry.doubt(node, types, &self.forms) {
+            } else if let Some(why) = inquiry.doubt(node, types, &self.schema, &self.forms) {
                 doubted = Some((node, why));
             }
         }
@@ -264,14 +279,8 @@ impl Inquiries {
                 self.absent.remove(&received.from);
                 if let Some(inquiry) = self.open.values_mut().find(|it| it.id == id) {
                     let answer = reading.and_then(|theirs| {
-                        // A type may normalize what it reads. If it does not, keep the marks.
-                        let same =
-                            (self.reread)(&inquiry.command).and_then(
-                                |ours| match named::same_values(&inquiry.command, &ours) {
-                                    Ok(()) => named::same_values(&inquiry.command, &theirs),
-                                    Err(_) => named::same_values(&ours, &theirs),
-                                },
-                            );
+                        let same = (self.reread)(&inquiry.command)
+                            .and_then(|ours| named::same_reading(&inquiry.command, &ours, &theirs));
                         same.map_err(|why| why.to_string())
                     });
                     inquiry.answers.insert(received.from, (program, answer));
@@ -314,17 +323,21 @@ impl Inquiry {
         &mut self,
         node: NodeId,
         types: Option<&Arc<Types>>,
+        own: &Schema,
         forms: &BTreeSet<u64>,
     ) -> Option<String> {
         // A member that has announced nothing is treated like one that joins later.
         let schema = &types?.command;
-        let doubts = self
-            .doubts
-            .entry(node)
-            .or_insert_with(|| named::doubts(&self.command, schema));
+        let (doubts, other_type) = self.doubts.entry(node).or_insert_with(|| {
+            (
+                named::doubts(&self.command, schema),
+                named::other_type(&self.command, own, schema),
+            )
+        });
         // The first release can never dispel a doubt, and its unchanged types have to keep working.
         let counts =
             |it: &&Doubt| !forms.contains(&it.form) && (!it.is_slight || can_answer(types));
-        doubts.iter().find(counts).map(|it| it.why.clone())
+        let doubt = doubts.iter().find(counts).map(|it| &it.why);
+        other_type.as_ref().or(doubt).cloned()
     }
 }

@@ -29,3 +29,21 @@ pub(super) fn is_list(name: &str) -> bool {
 pub(super) fn is_converted(declared: &str, serialized_as: &str) -> bool {
     !declared.contains(serialized_as)
 }
+
+/// An address on the stack, beyond the frame of the caller.
+#[inline(never)]
+fn stack_position() -> usize {
+    let local = 0_u8;
+    std::ptr::from_ref(std::hint::black_box(&local)).addr()
+}
+
+/// Whether `value` is a local variable of serialization code, and so no part of the state. `start`
+/// is an address in a frame from which that code was called.
+///
+/// By their names, `into` looks like `rename`, or like a struct in a variant with `tag`. But only
+/// `into` makes a copy.
+#[inline]
+pub(super) fn is_temporary<T: ?Sized>(value: &T, start: usize) -> bool {
+    let end = stack_position();
+    (start.min(end)..=start.max(end)).contains(&std::ptr::from_ref(value).addr())
+}

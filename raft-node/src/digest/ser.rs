@@ -46,7 +46,7 @@ pub(super) fn digest<T: Serialize>(state: &T, rules: DigestRules) -> Option<Dige
         shape: 0,
         columns: vec![Column::default()],
     };
-    let total = sums.hash(Place::default(), state).ok()?;
+    let total = sums.hash_state(state).ok()?;
     Some(Digest {
         total,
         shape: sums.shape,
@@ -62,7 +62,8 @@ struct Place {
     depth: u32,
     /// The position of the path's column, or [`NO_COLUMN`].
     column: usize,
-    /// The type of the enclosing struct, and the name under which it is serialized.
+    /// The type of the enclosing struct, and the name under which it is serialized. Both are empty
+    /// if the struct is known to be no conversion.
     owner: (Name, Name),
 }
 
@@ -76,6 +77,12 @@ struct Sums {
 }
 
 impl Sums {
+    /// Not inlined, so that all variables of the serialization code lie beyond `self` on the stack.
+    #[inline(never)]
+    fn hash_state<T: Serialize>(&mut self, state: &T) -> Hashed {
+        self.hash(Place::default(), state)
+    }
+
     #[inline]
     fn hash<T: Serialize + ?Sized>(&mut self, place: Place, value: &T) -> Hashed {
         self.spend(1)?;
@@ -391,7 +398,10 @@ impl Parts<'_> {
         name: Name,
         value: &T,
     ) -> Result<(), Error> {
-        let place = self.sums.enter(self.place, key, name);
+        let mut place = self.sums.enter(self.place, key, name);
+        if !order::is_temporary(value, std::ptr::from_ref(self.sums).addr()) {
+            place.owner = Default::default();
+        }
         let hash = self.sums.hash(place, value)?;
         self.hash = self.hash.wrapping_add(mix(key, hash));
         Ok(())

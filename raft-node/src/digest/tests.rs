@@ -38,6 +38,25 @@ impl From<Converted> for Listed {
     }
 }
 
+#[derive(Serialize)]
+#[serde(tag = "kind", rename = "Other")]
+enum Tagged<T> {
+    Has { items: T },
+}
+
+#[derive(Serialize)]
+#[serde(tag = "kind", content = "with")]
+enum Adjacent {
+    Has { items: Vec<u32> },
+}
+
+#[derive(Serialize)]
+#[serde(tag = "kind")]
+enum Wrapper {
+    Listed(Box<Listed>),
+    Converted(Converted),
+}
+
 fn as_list<S: Serializer>(set: &HashSet<u32>, to: S) -> Result<S::Ok, S::Error> {
     set.iter().copied().collect::<Vec<_>>().serialize(to)
 }
@@ -49,6 +68,7 @@ fn equal_maps_sets_and_heaps_are_equal_at_any_depth() {
         nested: Vec<Option<HashMap<u32, Vec<HashSet<u32>>>>>,
         heap: Mutex<BinaryHeap<u32>>,
         converted: Converted,
+        wrapped: Vec<Wrapper>,
         #[serde(serialize_with = "as_list")]
         custom: HashSet<u32>,
         #[serde(flatten)]
@@ -60,6 +80,7 @@ fn equal_maps_sets_and_heaps_are_equal_at_any_depth() {
             nested: vec![Some(numbers.iter().map(|n| (*n, vec![set()])).collect())],
             heap: Mutex::new(numbers.clone().into()),
             converted: Converted(set()),
+            wrapped: vec![Wrapper::Converted(Converted(set()))],
             custom: set(),
             rest: numbers.iter().map(|n| (n.to_string(), nan)).collect(),
         })
@@ -82,6 +103,11 @@ fn the_order_of_a_list_counts_wherever_it_is() {
         assert!(differ(&wrap(vec![1, 2]), &wrap(vec![2, 1])), "{name}");
     }
     check(|list| list);
+    check(|items| vec![Wrapper::Listed(Box::new(Listed { items }))]);
+    check(|list| Tagged::Has {
+        items: BTreeMap::from([(1, list)]),
+    });
+    check(|items| Adjacent::Has { items });
     check(VecDeque::from);
     check(Vec::into_boxed_slice);
     check(Mutex::new);

@@ -21,7 +21,7 @@ use serde::{Deserialize, Serialize};
 use crate::codec;
 use crate::error::Reason;
 use crate::machine::{Image, Machine, StateMachine};
-use crate::named::{self, Defaults, Schema};
+use crate::named::{self, Defaults, Origins, Schema};
 
 const MAGIC: [u8; 16] = *b"\xffraft-node-name\x01";
 
@@ -126,9 +126,9 @@ pub(crate) fn by_position<const LIMIT: usize, T: Serialize + DeserializeOwned>(
 
 /// Encodes a command by name, if it can be read back.
 pub(crate) fn by_name<C: Serialize + DeserializeOwned>(command: &C) -> Result<Vec<u8>, String> {
-    let encoded = named::encode_to_store(command).and_then(|bytes| {
-        named::check_command_depth(&bytes)?;
-        named::decode::<C>(&bytes).map(|_| bytes)
+    let encoded = named::encode_to_store(command, Origins::Skip).and_then(|it| {
+        named::check_command_depth(&it.bytes)?;
+        named::read_back::<C>(&it.bytes, it.callers).map(|()| it.bytes)
     });
     encoded.map_err(|why| unreadable::<C>(&why))
 }
@@ -236,19 +236,20 @@ pub(crate) fn image<S: StateMachine>(state: &S, readers: &Readers) -> io::Result
     let invalid = |why| io::Error::new(io::ErrorKind::InvalidData, unreadable::<S>(&why));
     let own = Schema::of::<S>();
     // Only a type that the schema cannot see into may need its human-readable form.
-    let encode = if own.has_gaps() {
-        named::encode_to_store
+    let encoded = if own.has_gaps() {
+        named::encode_to_store(state, Origins::Record)
     } else {
-        named::encode
+        named::encode_compactly(state)
     };
-    let mut bytes = encode(state).map_err(invalid)?;
+    let encoded = encoded.map_err(invalid)?;
     let (programs, defaults) = (readers.programs.clone(), readers.defaults);
     Ok(Box::new(move |to| {
         let others = programs.iter().map(|other| &other.state);
         let others: Vec<_> = others.filter(|other| !own.has_same_names(other)).collect();
-        bytes =
-            named::rewrite_defaults::<S>(&bytes, &others, defaults, SEARCH_BYTES).unwrap_or(bytes);
-        named::decode::<S>(&bytes).map_err(invalid)?;
+        let (bytes, origins) = (encoded.bytes, encoded.origins);
+        let bytes = named::rewrite_defaults::<S>(&bytes, &origins, &others, defaults, SEARCH_BYTES)
+            .unwrap_or(bytes);
+        named::read_back::<S>(&bytes, encoded.callers).map_err(invalid)?;
         to.write_all(&MAGIC)?;
         to.write_all(&(bytes.len() as u64).to_le_bytes())?;
         to.write_all(&bytes)

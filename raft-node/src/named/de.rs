@@ -3,23 +3,61 @@
 //! For `tag`, `untagged` and `flatten`, serde reads a value into a buffer first, and then drops its
 //! unknown fields without telling us. So such a value is encoded again, and compared with the data.
 
+use std::any::type_name;
+
 use serde::Serialize;
 use serde::de::value::BorrowedStrDeserializer;
 use serde::de::{self, DeserializeOwned, DeserializeSeed, Visitor};
 
 use super::format::{Reader, Token, deeper, is_readable};
-use super::ser::encode_like;
-use super::value::nothing_lost;
+use super::marks::without_marked;
+use super::ser::{Encoded, encode_like};
+use super::value::{no_default_changed, nothing_lost};
 use super::{Error, unknown};
 
 /// Decodes a value. Fails if `T` would drop or round any of the data.
 pub(crate) fn decode<T: Serialize + DeserializeOwned>(bytes: &[u8]) -> Result<T, Error> {
     let mut decoder = Decoder::new(bytes);
-    let value = decoder.whole()?;
-    if decoder.asked == Asked::Buffer {
-        nothing_lost(bytes, &encode_like(&value, bytes)?)?;
+    let error = match decoder.checked(bytes) {
+        Ok((value, _)) => return Ok(value),
+        Err(error) if decoder.asked == Asked::Buffer => error,
+        Err(error) => return Err(error),
+    };
+    // A buffer takes all marked values, also those for which the type has no field.
+    for shorter in without_marked(bytes) {
+        if let Ok((value, _)) = Decoder::new(&shorter).checked(&shorter)
+            && no_default_changed(bytes, &encode_like(&value, bytes)?).is_ok()
+        {
+            return Ok(value);
+        }
     }
-    Ok(value)
+    Err(error)
+}
+
+/// Fails unless this program reads a value of its own as the one that these
+/// [`callers`](Encoded::callers) have written.
+pub(crate) fn read_back<T: Serialize + DeserializeOwned>(
+    bytes: &[u8],
+    callers: u64,
+) -> Result<(), Error> {
+    match Decoder::new(bytes).checked::<T>(bytes)?.1 {
+        Some(again) if again.callers != callers => Err(Error::new(
+            "a value comes back with another type. If an `untagged` enum has an earlier variant \
+             that accepts it, reorder the variants or remove `untagged`",
+        )),
+        _ => Ok(()),
+    }
+}
+
+/// Whether [`decode_leniently`] would return a value with other types than were written.
+pub(super) fn changes_type<T: Serialize + DeserializeOwned>(
+    written: &Encoded,
+) -> Result<bool, Error> {
+    let mut decoder = Decoder::new(&written.bytes);
+    decoder.is_lenient = true;
+    let value: T = decoder.whole()?;
+    Ok(decoder.asked == Asked::Buffer
+        && encode_like(&value, &written.bytes)?.callers != written.callers)
 }
 
 /// Decodes a value for display. It may lack fields that were under `tag`, `untagged` or `flatten`.
@@ -82,6 +120,20 @@ impl<'a> Decoder<'a> {
     fn whole<T: DeserializeOwned>(&mut self) -> Result<T, Error> {
         let value = T::deserialize(&mut *self)?;
         self.reader.finish().map(|()| value)
+    }
+
+    /// Decodes all of `bytes`. If serde has used a buffer, also returns the value's own encoding.
+    fn checked<T: Serialize + DeserializeOwned>(
+        &mut self,
+        bytes: &[u8],
+    ) -> Result<(T, Option<Encoded>), Error> {
+        let value = self.whole()?;
+        if self.asked != Asked::Buffer {
+            return Ok((value, None));
+        }
+        let again = encode_like(&value, bytes)?;
+        nothing_lost(bytes, &again)?;
+        Ok((value, Some(again)))
     }
 
     /// Gives the visitor whatever comes next. `fields` are those that it expects, if it has any.
@@ -215,7 +267,7 @@ impl<'a> de::Deserializer<'a> for &mut Decoder<'a> {
     fn deserialize_any<V: Visitor<'a>>(self, visitor: V) -> Result<V::Value, Error> {
         let token = self.reader.token()?;
         self.asked = self.asked.max(match token {
-            Token::Text(_) => Asked::AnyText,
+            Token::Text(_) if !type_name::<V>().starts_with("serde::") => Asked::AnyText,
             _ => Asked::Buffer,
         });
         self.visit(token, None, visitor)

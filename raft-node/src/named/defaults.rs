@@ -10,6 +10,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use super::format::{Token, Writer, hash, is_readable};
+use super::origin::{Kind, Origin};
 use super::schema::{Id, Schema, Shape};
 use super::ser::encode_like;
 use super::value::Value;
@@ -17,6 +18,9 @@ use super::{Error, decode_leniently, without_panic};
 
 /// A struct with `flatten` looks like a map, and a tuple like a sequence. Longer ones are data.
 const MAX_FIELDS: usize = 64;
+
+/// The most fields under `flatten` that are tried, in case a map passes its keys off as fields.
+const MAX_FLATTENED: usize = 256;
 
 /// What to do with the default values of fields that another program may lack.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -29,7 +33,8 @@ pub(crate) enum Defaults {
     OmitUnknown,
 }
 
-/// Identifies a field of a type: by its name, those of its siblings, and that of the enclosing field.
+/// Identifies a field of a type: by its name, those of its siblings, that of the enclosing field,
+/// and its origin if that is known.
 type Field = u64;
 
 /// A field that another program may lack.
@@ -37,15 +42,27 @@ struct Candidate {
     /// The hash of the field's value, or `None` if it has several. Only one can be the default.
     value: Option<u64>,
     count: usize,
-    is_in_map: bool,
+    class: Class,
+    /// The next element of the tuple, which has to be a default too.
+    next: Option<Field>,
     /// The place among its siblings. A tuple can lose only its last elements, so those go first.
     at: usize,
 }
 
+/// How certain it is that a candidate is a field.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Class {
+    Field,
+    Flattened,
+    MaybeEntry,
+    MaybeElement,
+}
+
 /// Rewrites an encoded `T` for the programs with these schemas. Returns `None` if nothing changes.
-/// The search among the entries of maps decodes about `budget` bytes at most.
+/// `origins` may be empty. The search among what may be data decodes about `budget` bytes at most.
 pub(crate) fn rewrite_defaults<T: Serialize + DeserializeOwned>(
     bytes: &[u8],
+    origins: &[Origin],
     schemas: &[&Schema],
     how: Defaults,
     budget: usize,
@@ -56,18 +73,19 @@ pub(crate) fn rewrite_defaults<T: Serialize + DeserializeOwned>(
             Ok(Value::parse(&again.bytes)?.unordered_hash())
         })
     };
-    rewrite(bytes, schemas, how, budget, reading)
+    rewrite(bytes, origins, schemas, how, budget, reading)
 }
 
 fn rewrite(
     bytes: &[u8],
+    origins: &[Origin],
     schemas: &[&Schema],
     how: Defaults,
     budget: usize,
     reading: fn(&[u8]) -> Result<u64, Error>,
 ) -> Option<Vec<u8>> {
     schemas.first()?;
-    let (value, mut found) = (Value::parse(bytes).ok()?, BTreeMap::new());
+    let (value, mut found) = (Value::with_origins(bytes, origins).ok()?, BTreeMap::new());
     for schema in schemas {
         Search {
             schema,
@@ -80,9 +98,10 @@ fn rewrite(
         .into_iter()
         .filter(|(_, it)| it.value.is_some())
         .collect();
-    found.sort_by_key(|(_, it)| (it.is_in_map, Reverse(it.count), Reverse(it.at)));
-    let in_structs = found.partition_point(|(_, it)| !it.is_in_map);
-    found.truncate(in_structs + (budget / bytes.len()).min(MAX_FIELDS));
+    found.sort_by_key(|(_, it)| (it.class, Reverse(it.count), Reverse(it.at)));
+    let up_to = |class| found.partition_point(|(_, it)| it.class <= class);
+    let fields = up_to(Class::Flattened).min(up_to(Class::Field) + MAX_FLATTENED);
+    found.truncate(fields + (budget / bytes.len()).min(MAX_FIELDS));
     found.first()?;
 
     let rewritten = |fields: &BTreeSet<Field>, how| {
@@ -91,7 +110,10 @@ fn rewrite(
         to.bytes
     };
     let (expected, mut defaults) = (reading(bytes).ok()?, BTreeSet::new());
-    for (field, _) in found {
+    for (field, candidate) in found {
+        if candidate.next.is_some_and(|it| !defaults.contains(&it)) {
+            continue;
+        }
         defaults.insert(field);
         if reading(&rewritten(&defaults, Defaults::Omit)) != Ok(expected) {
             defaults.remove(&field);
@@ -102,13 +124,19 @@ fn rewrite(
 
 /// What the fields of this value have in common, if it may be a struct or a tuple.
 fn family(value: &Value, within: u64) -> Option<u64> {
+    let within = within ^ u64::from(value.origin.type_hash);
     if value.token == Token::Seq {
         let length = value.elements().take(MAX_FIELDS).count();
         return (length < MAX_FIELDS).then(|| hash(&(within, length)));
     }
-    let names = || value.entries().map(|(key, _)| key.name());
+    let fields = || {
+        value
+            .entries()
+            .filter(|(key, _)| key.key_kind != Kind::Entry)
+    };
+    let names = || fields().map(|(key, _)| key.name());
     let may_be_flattened = value.token == Token::Map
-        && value.parts.len() <= 2 * MAX_FIELDS
+        && names().nth(MAX_FIELDS).is_none()
         && names().all(|name| !name.is_empty());
     (value.token == Token::Struct || may_be_flattened).then(|| {
         names()
@@ -154,17 +182,35 @@ impl Search<'_> {
             let may_be_unknown = *shape == Shape::Opaque
                 && self.how != Defaults::OmitUnknown
                 && part.token != Token::Some;
-            let is_candidate = match value.token {
-                Token::Seq => inner.is_none() && matches!(shape, Shape::Tuple(_)),
-                _ => at % 2 == 1 && (is_unknown || may_be_unknown),
+            let class = match value.token {
+                Token::Seq if inner.is_none() && matches!(shape, Shape::Tuple(_)) => {
+                    Some(Class::Field)
+                }
+                Token::Seq if may_be_unknown => match value.origin.kind {
+                    Kind::List | Kind::Set => None,
+                    Kind::Tuple => Some(Class::Field),
+                    _ => Some(Class::MaybeElement),
+                },
+                _ if at % 2 == 0 || !is_unknown && !may_be_unknown => None,
+                Token::Struct => Some(Class::Field),
+                Token::Map => match value.parts[at - 1].key_kind {
+                    Kind::Entry => None,
+                    Kind::Field => Some(Class::Flattened),
+                    _ => Some(Class::MaybeEntry),
+                },
+                _ => None,
             };
-            if let Some(family) = family.filter(|_| is_candidate) {
+            if let Some((family, class)) = family.zip(class) {
+                let has_next =
+                    || value.token == Token::Seq && value.elements().nth(at + 1).is_some();
+                let next = || has_next().then(|| field(family, value, at + 1));
                 let (field, own) = (field(family, value, at), part.unordered_hash());
-                let candidate = self.found.entry(field).or_insert(Candidate {
+                let candidate = self.found.entry(field).or_insert_with(|| Candidate {
                     value: Some(own),
                     count: 0,
                     at,
-                    is_in_map: value.token == Token::Map,
+                    class,
+                    next: next(),
                 });
                 candidate.count += 1;
                 candidate.value.take_if(|first| *first != own);
@@ -199,9 +245,5 @@ fn write<'a>(
             write(&part, enclosing(value, at, within), plan, to);
         }
     }
-    match value.token {
-        Token::Seq | Token::Map => to.end(),
-        Token::Struct => to.end_struct(),
-        _ => {}
-    }
+    to.close(value.token);
 }

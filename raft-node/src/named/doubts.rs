@@ -3,8 +3,9 @@
 use std::collections::BTreeMap;
 
 use super::format::{Token, hash};
+use super::origin::{NUMBER, STRING};
 use super::schema::{Id, Schema, Shape};
-use super::value::Value;
+use super::value::{Value, only_in_one};
 use super::{printable, unknown};
 
 /// A part of a value that a program may be unable to read.
@@ -27,6 +28,51 @@ pub(crate) fn doubts(bytes: &[u8], schema: &Schema) -> Vec<Doubt> {
         Err(why) => _ = walk.note(0, "", &why.to_string()),
     }
     walk.doubts.into_values().collect()
+}
+
+/// Names a part of a value that has another Rust type in `theirs` than in `ours`. No earlier value
+/// can show that such a type accepts this one.
+pub(crate) fn other_type(bytes: &[u8], ours: &Schema, theirs: &Schema) -> Option<String> {
+    find_other_type(&Value::parse(bytes).ok()?, (ours, 0), (theirs, 0), "")
+}
+
+fn find_other_type(
+    value: &Value,
+    ours: (&Schema, Id),
+    theirs: (&Schema, Id),
+    field: &str,
+) -> Option<String> {
+    let (own_shape, shape) = (ours.0.shape(ours.1), theirs.0.shape(theirs.1));
+    match (value.token, theirs.0.type_name(theirs.1)) {
+        // For these, the shape says everything that can be known.
+        (_, None)
+        | (Token::Unit | Token::Struct | Token::Map | Token::Variant(_), _)
+        | (Token::Text(_), Some(STRING))
+        | (Token::Unsigned(_) | Token::Negative(_) | Token::F32(_), Some(NUMBER)) => {}
+        // An `f32` is announced as opaque.
+        (Token::F64(_), _) if (own_shape, shape) == (&Shape::Float, &Shape::Opaque) => {
+            return Some(only_in_one(field, "an `f64`").to_string());
+        }
+        (_, name) if name == ours.0.type_name(ours.1) => {}
+        (_, Some(name)) => {
+            return Some(only_in_one(field, &format!("a `{}`", printable(name))).to_string());
+        }
+    }
+    value.elements().enumerate().find_map(|(at, part)| {
+        let field = match (value.token, shape) {
+            (Token::Struct | Token::Map, Shape::Struct(_)) if at % 2 == 0 => return None,
+            (Token::Struct, _) => value.parts[at & !1].name(),
+            (Token::Variant(name), _) => name,
+            _ => field,
+        };
+        let own = own_shape.part(value, at).unwrap_or(Id::MAX);
+        find_other_type(
+            &part,
+            (ours.0, own),
+            (theirs.0, shape.part(value, at)?),
+            field,
+        )
+    })
 }
 
 struct Walk<'s> {
@@ -64,7 +110,7 @@ impl<'s> Walk<'s> {
         };
         match (value.token, shape) {
             // This is how a `Decimal` and an `f32` look.
-            (Token::Text(_) | Token::F32(_), Shape::Opaque) => {}
+            (Token::Text(_) | Token::F32(_), Shape::Opaque) if id != Id::MAX => {}
             (token, Shape::Opaque) => {
                 // A text may be the tag of an enum: the first of a struct, or any under `flatten`.
                 let tags = fields().take(if token == Token::Map { usize::MAX } else { 1 });
@@ -103,6 +149,8 @@ impl<'s> Walk<'s> {
         for (at, part) in value.elements().enumerate() {
             let (name, step) = match (value.token, shape) {
                 (Token::Struct, _) if at % 2 == 0 => continue,
+                // The names are part of the map's own form.
+                (Token::Map, Shape::Opaque) if at % 2 == 0 && !part.name().is_empty() => continue,
                 (Token::Map, Shape::Map(..)) => ("", at % 2),
                 (Token::Struct | Token::Map, _) => (value.parts[at & !1].name(), at % 2),
                 (Token::Variant(name), _) => (name, 0),

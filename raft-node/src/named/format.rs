@@ -187,6 +187,15 @@ impl<'a> Writer<'a> {
         self.bytes.push(END);
     }
 
+    /// Ends the value that began with `token`.
+    pub(super) fn close(&mut self, token: Token) {
+        match token {
+            Token::Seq | Token::Map => self.end(),
+            Token::Struct => self.end_struct(),
+            _ => {}
+        }
+    }
+
     pub(super) fn end_struct(&mut self) {
         self.bytes.push(0);
     }

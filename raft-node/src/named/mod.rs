@@ -7,6 +7,8 @@
 //! | `value` | an encoded value as a tree, and whether another one says the same |
 //! | `digest` | checksums that do not depend on the order of fields |
 //! | `defaults` | finds the fields that an older program may ignore |
+//! | `marks` | hides such fields from a type that lacks them |
+//! | `origin` | what the bytes leave out about Rust types: list or set, field or key |
 //! | `schema`, `trace` | the part of a type that can be seen without a value |
 //! | `doubts` | what the schema of an absent member does not prove about a value |
 //! | `layout` | whether a type would misread what another has stored by position |
@@ -17,6 +19,8 @@ mod digest;
 mod doubts;
 mod format;
 mod layout;
+mod marks;
+mod origin;
 mod schema;
 mod ser;
 #[cfg(test)]
@@ -27,22 +31,38 @@ mod value;
 use std::fmt;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
-pub(crate) use de::{decode, decode_leniently, decode_to_show, fits_first_decoder};
+pub(crate) use de::{decode, decode_leniently, decode_to_show, fits_first_decoder, read_back};
 pub(crate) use defaults::{Defaults, rewrite_defaults};
 pub(crate) use digest::digests_of_field;
-pub(crate) use doubts::{Doubt, doubts};
+pub(crate) use doubts::{Doubt, doubts, other_type};
 pub(crate) use layout::{forms, is_equal};
 pub(crate) use schema::Schema;
-pub(crate) use ser::{encode, encode_to_store, skips_fields};
-pub(crate) use value::{check_command_depth, same_values, without_sign_of_zero};
+pub(crate) use ser::{Origins, encode, encode_compactly, encode_to_store, skips_fields};
+pub(crate) use value::{check_command_depth, same_reading, without_sign_of_zero};
 
-/// Decodes a value as a `T`, and encodes it again. The result shows what this program has read.
+/// Decodes a value as a `T`, and encodes it again. The result shows what this program has read:
+/// the value, and then a byte for the kind of each of its origins.
 /// The value may come from a program with other rules, so a panic counts as a refusal.
 pub(crate) fn reread<T>(bytes: &[u8]) -> Result<Vec<u8>, Error>
 where
     T: serde::Serialize + serde::de::DeserializeOwned,
 {
-    without_panic(|| Ok(ser::encode_like(&decode::<T>(bytes)?, bytes)?.bytes))
+    without_panic(|| {
+        let mut again = ser::encode_like(&decode::<T>(bytes)?, bytes)?;
+        again
+            .bytes
+            .extend(again.origins.iter().map(|it| it.kind as u8));
+        Ok(again.bytes)
+    })
+}
+
+/// Encodes an output for a retry. Returns `None` if the retry would get another value.
+pub(crate) fn encode_output<T>(output: &T) -> Option<Vec<u8>>
+where
+    T: serde::Serialize + serde::de::DeserializeOwned,
+{
+    let written = encode_to_store(output, Origins::Skip).ok()?;
+    (without_panic(|| de::changes_type::<T>(&written)) != Ok(true)).then_some(written.bytes)
 }
 
 /// Turns a panic of the user's `Serialize` or `Deserialize` into an error.

@@ -1,9 +1,15 @@
 //! A description of what a type can read.
 
+use std::collections::BTreeSet;
+
 use serde::{Deserialize, Serialize};
 
 use super::format::Token;
-use super::value::Value;
+use super::origin::{LIST, SET};
+use super::value::{Value, only_in_one};
+
+/// The name of the shape that lists the Rust types of the others.
+const TYPE_NAMES: &str = "#types";
 
 /// The position of a [`Shape`] in its schema.
 pub(super) type Id = usize;
@@ -76,17 +82,82 @@ impl Compound {
 }
 
 impl Schema {
-    /// The shape with this id, looking through newtypes. The schema may come from another node, so
-    /// it may have any ids and cycles.
-    pub(super) fn shape(&self, mut id: Id) -> &Shape {
+    /// Looks through newtypes. The schema may come from another node, so it may have any ids and
+    /// cycles.
+    fn resolve(&self, mut id: Id) -> Id {
         for _ in 0..64 {
             match self.0.get(id) {
                 Some(Shape::Newtype(inner)) => id = *inner,
-                Some(shape) => return shape,
-                None => break,
+                _ => return id,
             }
         }
-        &Shape::Opaque
+        Id::MAX
+    }
+
+    /// The shape with this id, looking through newtypes.
+    pub(super) fn shape(&self, id: Id) -> &Shape {
+        self.0.get(self.resolve(id)).unwrap_or(&Shape::Opaque)
+    }
+
+    /// Adds the Rust types of scalars and sequences, sorted by id, in a shape that nothing refers to.
+    pub(super) fn with_type_names(mut self, parts: Vec<(String, Id)>) -> Self {
+        self.0.push(Shape::Struct(Compound {
+            name: TYPE_NAMES.to_owned(),
+            parts,
+            required: Vec::new(),
+        }));
+        self
+    }
+
+    fn type_names(&self) -> Option<&[(String, Id)]> {
+        self.0.iter().rev().take(2).find_map(|shape| match shape {
+            Shape::Struct(it) if it.name == TYPE_NAMES => Some(&it.parts[..]),
+            _ => None,
+        })
+    }
+
+    /// The [short name](super::origin::short_name) of a scalar's or a sequence's Rust type.
+    pub(super) fn type_name(&self, id: Id) -> Option<&str> {
+        let names = self.type_names()?;
+        let at = names
+            .binary_search_by_key(&self.resolve(id), |it| it.1)
+            .ok()?;
+        Some(&names[at].0)
+    }
+
+    /// Names a field that is a list in one type and a set in the other. Each reads the other's data
+    /// without an error, but in another order.
+    pub(crate) fn conflict(&self, other: &Schema) -> Option<String> {
+        let (mut pairs, mut seen) = (vec![(0, 0, "")], BTreeSet::new());
+        while let Some((ours, theirs, field)) = pairs.pop() {
+            if !seen.insert((ours, theirs)) {
+                continue;
+            }
+            if let Some((LIST, SET) | (SET, LIST)) =
+                self.type_name(ours).zip(other.type_name(theirs))
+            {
+                return Some(only_in_one(field, "a set").to_string());
+            }
+            match (self.shape(ours), other.shape(theirs)) {
+                (Shape::Option(one), Shape::Option(two)) | (Shape::Seq(one), Shape::Seq(two)) => {
+                    pairs.push((*one, *two, field))
+                }
+                (Shape::Map(key, one), Shape::Map(other_key, two)) => {
+                    pairs.extend([(*key, *other_key, field), (*one, *two, field)])
+                }
+                (Shape::Tuple(one), Shape::Tuple(two)) => {
+                    pairs.extend(one.iter().zip(two).map(|(one, two)| (*one, *two, field)))
+                }
+                (Shape::Struct(one), Shape::Struct(two)) | (Shape::Enum(one), Shape::Enum(two)) => {
+                    let parts = one.parts.iter();
+                    pairs.extend(
+                        parts.filter_map(|(name, id)| Some((*id, two.get(name)?, &**name))),
+                    );
+                }
+                _ => {}
+            }
+        }
+        None
     }
 
     /// Whether any part of the type is unknown.
@@ -116,7 +187,9 @@ impl Schema {
 
     /// Whether the schemas prove that two types have the same fields and variants.
     pub(crate) fn has_same_names(&self, other: &Schema) -> bool {
-        let length = |it: &Schema| it.0.len() - usize::from(it.label().is_some());
+        let length = |it: &Schema| {
+            it.0.len() - usize::from(it.label().is_some()) - usize::from(it.type_names().is_some())
+        };
         !self.has_gaps() && self.0[..length(self)] == other.0[..length(other)]
     }
 }

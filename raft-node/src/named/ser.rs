@@ -1,15 +1,27 @@
 //! Encoding.
+//!
+//! Serde does not say which variant of an `untagged` enum it writes. But a `Decimal` and a `String`
+//! call the encoder from different lines of code, which `#[track_caller]` reveals.
 
+use std::any::type_name;
 use std::cell::Cell;
+use std::fmt::Display;
+use std::panic::Location;
 
 use serde::de::DeserializeOwned;
 use serde::ser::{self, Serialize};
 
-use super::format::{Token, Writer, is_readable};
-use super::{Error, decode};
+use super::format::{Token, Writer, hash, is_readable};
+use super::origin::{Kind, Origin};
+use super::{Error, read_back};
 
 pub(crate) fn encode<T: Serialize + ?Sized>(value: &T) -> Result<Vec<u8>, Error> {
-    Ok(encode_with(value, false)?.bytes)
+    Ok(encode_compactly(value)?.bytes)
+}
+
+/// Encodes a value whose type can read its compact form.
+pub(crate) fn encode_compactly<T: Serialize + ?Sized>(value: &T) -> Result<Encoded, Error> {
+    Encoder::new(false, Origins::Skip).run(value)
 }
 
 /// Encodes a value in the form that its type can read.
@@ -18,41 +30,39 @@ pub(crate) fn encode<T: Serialize + ?Sized>(value: &T) -> Result<Vec<u8>, Error>
 /// `flatten`, serde always reads the second, whichever was written.
 pub(crate) fn encode_to_store<T: Serialize + DeserializeOwned>(
     value: &T,
-) -> Result<Vec<u8>, Error> {
-    let compact = encode_with(value, false)?;
-    if compact.has_two_forms && decode::<T>(&compact.bytes).is_err() {
-        return Ok(encode_with(value, true)?.bytes);
+    origins: Origins,
+) -> Result<Encoded, Error> {
+    let compact = Encoder::new(false, origins).run(value)?;
+    let is_misread = || read_back::<T>(&compact.bytes, compact.callers).is_err();
+    if compact.has_two_forms && is_misread() {
+        return Encoder::new(true, origins).run(value);
     }
-    Ok(compact.bytes)
+    Ok(compact)
 }
 
 /// Whether `skip_serializing_if` leaves out a field of this value.
 pub(crate) fn skips_fields<T: Serialize>(value: &T) -> bool {
-    encode_with(value, false).is_ok_and(|it| !it.skipped.is_empty())
+    encode_compactly(value).is_ok_and(|it| !it.skipped.is_empty())
 }
 
-/// Encodes a value in the same form, compact or human-readable, as `model`.
+/// Encodes a value with its origins, in the same form, compact or human-readable, as `model`.
 pub(super) fn encode_like<T: Serialize>(value: &T, model: &[u8]) -> Result<Encoded, Error> {
-    encode_with(value, is_readable(model))
+    Encoder::new(is_readable(model), Origins::Record).run(value)
 }
 
-fn encode_with<T: Serialize + ?Sized>(value: &T, is_readable: bool) -> Result<Encoded, Error> {
-    let mut encoder = Encoder {
-        to: Writer::new(is_readable),
-        is_readable,
-        has_two_forms: Cell::new(false),
-        skipped: Vec::new(),
-    };
-    value.serialize(&mut encoder)?;
-    Ok(Encoded {
-        bytes: encoder.to.bytes,
-        skipped: encoder.skipped,
-        has_two_forms: encoder.has_two_forms.get(),
-    })
+/// Whether to fill [`Encoded::origins`].
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Origins {
+    Record,
+    Skip,
 }
 
-pub(super) struct Encoded {
-    pub(super) bytes: Vec<u8>,
+pub(crate) struct Encoded {
+    pub(crate) bytes: Vec<u8>,
+    /// One for each sequence, map, struct and key of a map, in the order of the bytes.
+    pub(crate) origins: Vec<Origin>,
+    /// A checksum of the lines of code that have written the parts of the value, in any order.
+    pub(crate) callers: u64,
     /// The fields that `skip_serializing_if` has left out.
     pub(super) skipped: Vec<Name>,
     /// Whether a type has asked if it should write its human-readable form.
@@ -64,22 +74,133 @@ struct Encoder {
     is_readable: bool,
     has_two_forms: Cell<bool>,
     skipped: Vec<Name>,
+    origins: Option<Vec<Origin>>,
+    callers: u64,
+    /// The line of code that has written the last token.
+    caller: &'static Location<'static>,
+    /// The type of the value that was entered last.
+    declared: Name,
 }
 
 type Done = Result<(), Error>;
 type Name = &'static str;
 
+/// No state owns a value of an unsized type, so it is the name of a field or a variant.
+fn is_name<T: ?Sized>() -> bool {
+    type_name::<T>() == type_name::<str>()
+}
+
+fn short_hash(value: &impl std::hash::Hash) -> u32 {
+    (hash(value) >> 32) as u32
+}
+
 impl Encoder {
+    fn new(is_readable: bool, origins: Origins) -> Self {
+        Encoder {
+            to: Writer::new(is_readable),
+            is_readable,
+            has_two_forms: Cell::new(false),
+            skipped: Vec::new(),
+            origins: (origins == Origins::Record).then(Vec::new),
+            callers: 0,
+            caller: Location::caller(),
+            declared: "",
+        }
+    }
+
+    fn run<T: Serialize + ?Sized>(mut self, value: &T) -> Result<Encoded, Error> {
+        self.part(value)?;
+        Ok(Encoded {
+            bytes: self.to.bytes,
+            origins: self.origins.unwrap_or_default(),
+            callers: self.callers,
+            skipped: self.skipped,
+            has_two_forms: self.has_two_forms.get(),
+        })
+    }
+
     #[inline]
+    fn part<T: Serialize + ?Sized>(&mut self, value: &T) -> Done {
+        self.declared = type_name::<T>();
+        value.serialize(self)
+    }
+
+    /// Adds the calling line to the checksum. One macro may define several types, so `name` counts.
+    #[inline]
+    #[track_caller]
+    fn count(&mut self, name: Name) -> &mut Self {
+        let at = Location::caller();
+        let place = u64::from(at.line()) << 32 | u64::from(at.column()) << 16;
+        let bits = name
+            .bytes()
+            .fold(place ^ at.file().len() as u64, |all, it| {
+                all.rotate_left(7) ^ u64::from(it)
+            });
+        let bits = bits.wrapping_mul(0x9e37_79b9_7f4a_7c15);
+        self.callers = self.callers.wrapping_add(bits ^ bits >> 29);
+        self.caller = at;
+        self
+    }
+
+    #[inline]
+    #[track_caller]
     fn put(&mut self, token: Token<'static>) -> &mut Self {
         self.to.token(token);
-        self
+        self.count("")
+    }
+
+    /// Begins a sequence, a map or a struct.
+    #[inline]
+    #[track_caller]
+    fn open(&mut self, token: Token<'static>, kind: Kind, name: Name) -> &mut Self {
+        if let Some(origins) = &mut self.origins {
+            let type_hash = short_hash(&(self.declared, name));
+            origins.push(Origin { kind, type_hash });
+        }
+        self.to.token(token);
+        self.count(name)
+    }
+
+    #[track_caller]
+    fn open_sequence(&mut self, source: Name) -> &mut Self {
+        let kind = self
+            .origins
+            .as_ref()
+            .map(|_| Kind::of_sequence(self.declared, source));
+        self.open(Token::Seq, kind.unwrap_or_default(), "")
+    }
+
+    fn key<T: Serialize + ?Sized>(&mut self, key: &T) -> Done {
+        if let Some(origins) = &mut self.origins {
+            let kind = if is_name::<T>() {
+                Kind::Field
+            } else {
+                Kind::Entry
+            };
+            origins.push(kind.into());
+        }
+        self.part(key)
+    }
+
+    #[inline]
+    #[track_caller]
+    fn field<T: Serialize + ?Sized>(&mut self, name: Name, value: &T) -> Done {
+        // Only derived code begins a struct and writes a name from one place: that of the `derive`.
+        let is_tag = is_name::<T>() && self.caller == Location::caller();
+        self.to.name(name);
+        let start = self.to.bytes.len();
+        self.part(value)?;
+        if is_tag && let Some([.., origin]) = self.origins.as_deref_mut() {
+            origin.type_hash ^= short_hash(&&self.to.bytes[start..]);
+        }
+        Ok(())
     }
 }
 
 macro_rules! scalars {
     ($($method:ident($value:ident: $type:ty) => $token:expr;)+) => {$(
         #[inline]
+        #[track_caller]
         fn $method(self, $value: $type) -> Done {
             self.put($token);
             Ok(())
@@ -119,42 +240,51 @@ impl ser::Serializer for &mut Encoder {
         serialize_unit_struct(_name: Name) => Token::Unit;
     }
 
+    #[track_caller]
     fn serialize_char(self, value: char) -> Done {
         self.serialize_str(value.encode_utf8(&mut [0; 4]))
     }
 
+    #[track_caller]
     fn serialize_str(self, value: &str) -> Done {
-        self.to.text(value);
+        self.count("").to.text(value);
         Ok(())
     }
 
+    #[track_caller]
     fn serialize_bytes(self, value: &[u8]) -> Done {
-        self.to.blob(value);
+        self.count("").to.blob(value);
         Ok(())
     }
 
+    #[track_caller]
     fn serialize_none(self) -> Done {
         self.put(Token::None);
         Ok(())
     }
 
+    #[track_caller]
     fn serialize_some<T: Serialize + ?Sized>(self, value: &T) -> Done {
-        value.serialize(self.put(Token::Some))
+        self.put(Token::Some).part(value)
     }
 
+    #[track_caller]
     fn serialize_unit(self) -> Done {
         self.put(Token::Unit);
         Ok(())
     }
 
+    #[track_caller]
     fn serialize_unit_variant(self, _: Name, _: u32, variant: Name) -> Done {
         self.put(Token::Variant(variant)).serialize_unit()
     }
 
-    fn serialize_newtype_struct<T: Serialize + ?Sized>(self, _: Name, value: &T) -> Done {
-        value.serialize(self)
+    #[track_caller]
+    fn serialize_newtype_struct<T: Serialize + ?Sized>(self, name: Name, value: &T) -> Done {
+        self.count(name).part(value)
     }
 
+    #[track_caller]
     fn serialize_newtype_variant<T: Serialize + ?Sized>(
         self,
         _: Name,
@@ -162,33 +292,42 @@ impl ser::Serializer for &mut Encoder {
         variant: Name,
         value: &T,
     ) -> Done {
-        value.serialize(self.put(Token::Variant(variant)))
+        self.put(Token::Variant(variant)).part(value)
     }
 
+    #[track_caller]
     fn serialize_seq(self, _: Option<usize>) -> Result<Self, Error> {
-        Ok(self.put(Token::Seq))
+        Ok(self.open_sequence(""))
     }
 
+    #[track_caller]
     fn serialize_tuple(self, _: usize) -> Result<Self, Error> {
-        Ok(self.put(Token::Seq))
+        Ok(self.open(Token::Seq, Kind::Tuple, ""))
     }
 
-    fn serialize_tuple_struct(self, _: Name, _: usize) -> Result<Self, Error> {
-        Ok(self.put(Token::Seq))
+    #[track_caller]
+    fn serialize_tuple_struct(self, name: Name, _: usize) -> Result<Self, Error> {
+        Ok(self.open(Token::Seq, Kind::Tuple, name))
     }
 
+    #[track_caller]
     fn serialize_tuple_variant(self, _: Name, _: u32, name: Name, _: usize) -> Result<Self, Error> {
-        Ok(self.put(Token::Variant(name)).put(Token::Seq))
+        Ok(self
+            .put(Token::Variant(name))
+            .open(Token::Seq, Kind::Tuple, name))
     }
 
+    #[track_caller]
     fn serialize_map(self, _: Option<usize>) -> Result<Self, Error> {
-        Ok(self.put(Token::Map))
+        Ok(self.open(Token::Map, Kind::Other, ""))
     }
 
-    fn serialize_struct(self, _: Name, _: usize) -> Result<Self, Error> {
-        Ok(self.put(Token::Struct))
+    #[track_caller]
+    fn serialize_struct(self, name: Name, _: usize) -> Result<Self, Error> {
+        Ok(self.open(Token::Struct, Kind::Other, name))
     }
 
+    #[track_caller]
     fn serialize_struct_variant(
         self,
         _: Name,
@@ -196,7 +335,24 @@ impl ser::Serializer for &mut Encoder {
         name: Name,
         _: usize,
     ) -> Result<Self, Error> {
-        Ok(self.put(Token::Variant(name)).put(Token::Struct))
+        Ok(self
+            .put(Token::Variant(name))
+            .open(Token::Struct, Kind::Other, name))
+    }
+
+    #[track_caller]
+    fn collect_seq<I: IntoIterator<Item: Serialize>>(self, source: I) -> Done {
+        self.open_sequence(type_name::<I>());
+        for element in source {
+            self.part(&element)?;
+        }
+        self.to.end();
+        Ok(())
+    }
+
+    #[track_caller]
+    fn collect_str<T: Display + ?Sized>(self, value: &T) -> Done {
+        self.serialize_str(&value.to_string())
     }
 
     fn is_human_readable(&self) -> bool {
@@ -206,13 +362,13 @@ impl ser::Serializer for &mut Encoder {
 }
 
 macro_rules! sequences {
-    ($($trait:ident: $($method:ident),+;)+) => {$(
+    ($($trait:ident: $($method:ident => $inner:ident),+;)+) => {$(
         impl ser::$trait for &mut Encoder {
             type Ok = ();
             type Error = Error;
 
             $(fn $method<T: Serialize + ?Sized>(&mut self, value: &T) -> Done {
-                value.serialize(&mut **self)
+                self.$inner(value)
             })+
 
             fn end(self) -> Done {
@@ -224,11 +380,11 @@ macro_rules! sequences {
 }
 
 sequences! {
-    SerializeSeq: serialize_element;
-    SerializeTuple: serialize_element;
-    SerializeTupleStruct: serialize_field;
-    SerializeTupleVariant: serialize_field;
-    SerializeMap: serialize_key, serialize_value;
+    SerializeSeq: serialize_element => part;
+    SerializeTuple: serialize_element => part;
+    SerializeTupleStruct: serialize_field => part;
+    SerializeTupleVariant: serialize_field => part;
+    SerializeMap: serialize_key => key, serialize_value => part;
 }
 
 macro_rules! structs {
@@ -237,9 +393,9 @@ macro_rules! structs {
             type Ok = ();
             type Error = Error;
 
+            #[track_caller]
             fn serialize_field<T: Serialize + ?Sized>(&mut self, name: Name, value: &T) -> Done {
-                self.to.name(name);
-                value.serialize(&mut **self)
+                self.field(name, value)
             }
 
             fn skip_field(&mut self, name: Name) -> Done {

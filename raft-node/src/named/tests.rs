@@ -17,7 +17,7 @@ fn rewrite<T: Serialize + serde::de::DeserializeOwned>(
     schema: &Schema,
     how: Defaults,
 ) -> Vec<u8> {
-    rewrite_defaults::<T>(bytes, &[schema], how, usize::MAX).unwrap_or(bytes.to_vec())
+    rewrite_defaults::<T>(bytes, &[], &[schema], how, usize::MAX).unwrap_or(bytes.to_vec())
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -63,7 +63,9 @@ proptest! {
         let _ = (decode_leniently::<Tree>(&bytes), check(&bytes, &schema));
         let _ = (rewrite::<Tree>(&bytes, &schema, Defaults::Mark), forms(&bytes));
         let _ = digests_of_field(&bytes, "text").map(Iterator::count);
-        let _ = (reread::<serde_json::Value>(&bytes), same_values(&intact, &bytes));
+        let _ = (reread::<serde_json::Value>(&bytes), same_reading(&intact, &intact, &bytes));
+        let _ = (marks::without_marked(&bytes).count(), other_type(&bytes, &schema, &schema));
+        prop_assert_eq!(other_type(&intact, &schema, &schema), None);
     }
 }
 
@@ -325,8 +327,8 @@ fn a_marked_value_survives_a_new_default_and_keeps_its_digests() {
             .collect::<Vec<_>>()
     };
     assert_eq!(
-        digests(&marked),
-        [digests(&short), digests(&plain)].concat()
+        digests(&marked)[..2],
+        [digests(&short)[0], digests(&plain)[0]]
     );
 }
 

@@ -16,6 +16,7 @@ use serde::de::{self, DeserializeOwned, DeserializeSeed, Visitor};
 
 use super::Error;
 use super::format::hash;
+use super::origin::short_name;
 use super::schema::{Compound, Id, Schema, Shape};
 
 type Name = &'static str;
@@ -86,6 +87,8 @@ type Identity = (Name, Name, &'static [Name]);
 
 struct Run<'r> {
     found: Cell<Option<(Request, Option<Identity>)>>,
+    /// The type at the end of the path, and the one that it is read as.
+    types: Cell<(Name, Name)>,
     /// Identifies the field or variant that the type has made of the last name on the path.
     chosen: Cell<u64>,
     /// If set, the struct at the end of the path gets these fields, to see what it still misses.
@@ -107,19 +110,28 @@ impl Schema {
             // A type may unwrap the error that ends the run.
             run: |probe| catch_unwind(AssertUnwindSafe(|| T::deserialize(probe).err())).ok()?,
             is_layout,
+            root: type_name::<T>(),
             shapes: Vec::new(),
+            type_names: Vec::new(),
             known: BTreeMap::new(),
             path: Vec::new(),
         };
         tracer.explore("");
-        Schema(tracer.shapes)
+        let schema = Schema(tracer.shapes);
+        if is_layout {
+            schema
+        } else {
+            schema.with_type_names(tracer.type_names)
+        }
     }
 }
 
 struct Tracer {
     run: fn(Probe<'_>) -> Option<Error>,
     is_layout: bool,
+    root: Name,
     shapes: Vec<Shape>,
+    type_names: Vec<(String, Id)>,
     known: BTreeMap<Identity, Id>,
     path: Vec<usize>,
 }
@@ -129,6 +141,7 @@ impl Tracer {
         let found = Cell::new(None);
         let run = Run {
             found,
+            types: Cell::default(),
             chosen: Cell::new(0),
             offer,
         };
@@ -136,7 +149,7 @@ impl Tracer {
             run: &run,
             path: Some(&self.path),
             depth: 0,
-            expected: type_name::<()>(),
+            expected: self.root,
             trust: Trust::Derived,
         });
         (run, error)
@@ -145,11 +158,19 @@ impl Tracer {
     /// Describes the type at the end of the path. `label` names it if it has no name of its own.
     fn explore(&mut self, label: &str) -> Id {
         let may_go_on = self.path.len() < MAX_DEPTH && self.shapes.len() < MAX_SHAPES;
-        let found = may_go_on
-            .then(|| self.attempt(None).0.found.take())
-            .flatten();
-        let (request, identity) = found.unwrap_or((Request::Leaf(Shape::Opaque), None));
+        let run = may_go_on.then(|| self.attempt(None).0);
+        let (found, types) = run
+            .map(|it| (it.found.take(), it.types.get()))
+            .unwrap_or_default();
         let id = self.shapes.len();
+        if let Some((Request::Leaf(_) | Request::Seq, _)) = found {
+            let name = match (short_name(types.0), short_name(types.1)) {
+                (declared, read) if declared == read => declared.to_owned(),
+                (declared, read) => format!("{declared}({read})"),
+            };
+            self.type_names.push((name, id));
+        }
+        let (request, identity) = found.unwrap_or((Request::Leaf(Shape::Opaque), None));
         if let Some(identity) = identity {
             let first = *self.known.entry(identity).or_insert(id);
             if first != id {
@@ -267,6 +288,7 @@ impl Probe<'_> {
     ) -> Result<(Option<usize>, Self), Error> {
         if let Some([]) = self.path {
             self.run.found.set(Some((request, identity)));
+            self.run.types.set((self.expected, type_name::<V::Value>()));
             return Err(stop());
         }
         let trust = match self.trust {
@@ -290,6 +312,12 @@ impl Probe<'_> {
                 ..self
             },
         ))
+    }
+
+    /// Follows the path into `seed`.
+    fn follow<'a, T: DeserializeSeed<'a>>(mut self, seed: T) -> Result<T::Value, Error> {
+        self.expected = type_name::<T::Value>();
+        seed.deserialize(self)
     }
 
     /// Gives a placeholder to `seed`, unless the user's code would see it.
@@ -384,7 +412,7 @@ impl<'a> de::Deserializer<'a> for Probe<'_> {
         let identity = (type_name::<V>(), name, &[][..]);
         match self.enter::<V>(Request::Newtype, Some(identity))? {
             // Only a sequence tells the type of the field, and whether it has `deserialize_with`.
-            (None, probe) if probe.trust == Trust::Derived => to.visit_seq(probe.items(None, 1)),
+            (step, probe) if probe.trust == Trust::Derived => to.visit_seq(probe.items(step, 1)),
             (_, probe) => to.visit_newtype_struct(probe),
         }
     }
@@ -491,7 +519,7 @@ impl<'a> de::SeqAccess<'a> for Items<'_, Probe<'_>> {
     ) -> Result<Option<T::Value>, Error> {
         match self.places.next() {
             None => Ok(None),
-            place if place == self.step => seed.deserialize(self.probe).map(Some),
+            place if place == self.step => self.probe.follow(seed).map(Some),
             Some(_) => self.probe.placeholder(seed).map(Some),
         }
     }
@@ -517,7 +545,7 @@ impl<'a> de::MapAccess<'a> for Items<'_, Probe<'_>> {
         match self.step {
             None => return Ok(None),
             Some(0) => drop(self.next_key_seed(key)?),
-            Some(_) => drop(value.deserialize(self.probe)?),
+            Some(_) => drop(self.probe.follow(value)?),
         }
         Err(stop())
     }
@@ -547,7 +575,7 @@ impl<'a> de::VariantAccess<'a> for Variant<'_> {
 
     fn newtype_variant_seed<T: DeserializeSeed<'a>>(self, seed: T) -> Result<T::Value, Error> {
         match self.0.path {
-            Some(_) => seed.deserialize(self.0),
+            Some(_) => self.0.follow(seed),
             None => self.0.placeholder(seed),
         }
     }

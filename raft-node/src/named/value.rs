@@ -4,6 +4,7 @@ use std::borrow::Cow;
 use std::collections::{BTreeMap, VecDeque};
 
 use super::format::{MAX_DEPTH, Reader, Token, deeper, hash};
+use super::origin::{Kind, Origin};
 use super::ser::Encoded;
 use super::{Error, unknown};
 
@@ -25,6 +26,10 @@ pub(super) struct Value<'a> {
     pub(super) token: Token<'a>,
     /// Whether this is the value of a field, and marked as its default.
     pub(super) is_default: bool,
+    /// What has written this sequence, map or struct.
+    pub(super) origin: Origin,
+    /// Whether this key is a field or an entry.
+    pub(super) key_kind: Kind,
     /// The scalars at the start of a sequence. They stay encoded, because there may be millions.
     scalars: &'a [u8],
     /// The other values in this one. In a map or a struct, keys and values alternate.
@@ -32,14 +37,42 @@ pub(super) struct Value<'a> {
 }
 
 impl<'a> Value<'a> {
+    /// Parses a value, and the kinds that follow it in a result of [`reread`](super::reread).
     pub(super) fn parse(bytes: &'a [u8]) -> Result<Self, Error> {
-        Value::read(&mut Reader::new(bytes), 0)
+        let mut from = Reader::new(bytes);
+        let mut value = Value::read(&mut from, 0)?;
+        value.describe(&mut from.rest.iter().map(|it| Kind::from_byte(*it).into()));
+        Ok(value)
+    }
+
+    pub(super) fn with_origins(bytes: &'a [u8], origins: &[Origin]) -> Result<Self, Error> {
+        let mut value = Value::parse(bytes)?;
+        value.describe(&mut origins.iter().copied());
+        Ok(value)
+    }
+
+    /// Returns `None` when the origins run out.
+    fn describe(&mut self, origins: &mut dyn Iterator<Item = Origin>) -> Option<()> {
+        if matches!(self.token, Token::Seq | Token::Map | Token::Struct) {
+            self.origin = origins.next()?;
+        }
+        for (at, part) in self.parts.iter_mut().enumerate() {
+            match (self.token, at % 2) {
+                (Token::Map, 0) => part.key_kind = origins.next()?.kind,
+                (Token::Struct, 0) => part.key_kind = Kind::Field,
+                _ => {}
+            }
+            part.describe(origins)?;
+        }
+        Some(())
     }
 
     fn of(token: Token<'a>) -> Self {
         Value {
             token,
             is_default: false,
+            origin: Origin::default(),
+            key_kind: Kind::Unknown,
             scalars: &[],
             parts: Vec::new(),
         }
@@ -127,15 +160,26 @@ impl<'a> Value<'a> {
 
 /// Fails if a type that has read `written`, and then wrote `again`, has dropped or changed anything.
 pub(super) fn nothing_lost(written: &[u8], again: &Encoded) -> Result<(), Error> {
-    Comparison {
-        skipped: Some(&again.skipped),
-    }
-    .of_bytes(written, &again.bytes)
+    Comparison::Decoded(&again.skipped).of_bytes(written, &again.bytes, &again.origins)
 }
 
-/// Fails if another program has read other values than `ours`. It has checked the names itself.
-pub(crate) fn same_values(ours: &[u8], theirs: &[u8]) -> Result<(), Error> {
-    Comparison { skipped: None }.of_bytes(ours, theirs)
+/// Fails if a type that was not shown some marked fields has given them other values.
+pub(super) fn no_default_changed(written: &[u8], again: &Encoded) -> Result<(), Error> {
+    Comparison::Decoded(&again.skipped).of_bytes(written, &again.bytes, &[])
+}
+
+/// Fails if two programs read `command` differently, given their results of
+/// [`reread`](super::reread).
+pub(crate) fn same_reading(command: &[u8], ours: &[u8], theirs: &[u8]) -> Result<(), Error> {
+    if ours == theirs {
+        return Ok(());
+    }
+    // A type may normalize what it reads. If it does not, the marks say what may be missing.
+    if Comparison::Answered.of_bytes(command, ours, &[]).is_err() {
+        return Comparison::Answered.of_bytes(ours, theirs, &[]);
+    }
+    Comparison::Shared.of_bytes(ours, theirs, &[])?;
+    Comparison::Answered.of_bytes(command, theirs, &[])
 }
 
 /// Removes the sign from a text such as `-0.00`. A `Decimal` writes that sign, but reads the text as
@@ -146,9 +190,15 @@ pub(crate) fn without_sign_of_zero(text: &str) -> &str {
     text.strip_prefix('-').filter(is_zero).unwrap_or(text)
 }
 
-struct Comparison<'s> {
-    /// The fields that the second value may lack, or `None` if any name may differ.
-    skipped: Option<&'s [&'static str]>,
+/// What the second of two values is, and so what it may lack besides marked fields.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Comparison<'s> {
+    /// This program's reading. It may lack these skipped fields.
+    Decoded(&'s [&'static str]),
+    /// Another program's reading. That program has checked the fields of structs itself.
+    Answered,
+    /// Only the parts that both values have count.
+    Shared,
 }
 
 type Same = Result<(), Error>;
@@ -163,12 +213,31 @@ fn changed(field: &str) -> Error {
     }
 }
 
+/// Explains that `field` is `what` in only one of two programs.
+pub(super) fn only_in_one(field: &str, what: &str) -> Error {
+    Error::new(match field {
+        "" => format!("a value is {what} in only one of the programs"),
+        _ => format!(
+            "`{}` is {what} in only one of the programs",
+            super::printable(field)
+        ),
+    })
+}
+
 impl Comparison<'_> {
-    fn of_bytes(&self, first: &[u8], second: &[u8]) -> Same {
+    fn is_decoded(&self) -> bool {
+        matches!(self, Comparison::Decoded(_))
+    }
+
+    fn of_bytes(&self, first: &[u8], second: &[u8], origins: &[Origin]) -> Same {
         if first == second {
             return Ok(());
         }
-        self.values(&Value::parse(first)?, &Value::parse(second)?, "")
+        self.values(
+            &Value::parse(first)?,
+            &Value::with_origins(second, origins)?,
+            "",
+        )
     }
 
     fn values(&self, first: &Value, second: &Value, field: &str) -> Same {
@@ -179,7 +248,7 @@ impl Comparison<'_> {
             // An alias changes the name. So does `#[serde(other)]`, but only to a unit variant.
             (Variant(name), Variant(other))
                 if name != other
-                    && self.skipped.is_some()
+                    && self.is_decoded()
                     && second.parts.iter().all(|it| it.token == Unit) =>
             {
                 Err(Error::new(unknown("variant", name)))
@@ -192,7 +261,9 @@ impl Comparison<'_> {
             {
                 Ok(())
             }
-            (Text(text), Bytes(bytes)) | (Bytes(bytes), Text(text)) if text.as_bytes() == bytes => {
+            (Text(text), Bytes(bytes)) | (Bytes(bytes), Text(text))
+                if self.is_decoded() && text.as_bytes() == bytes =>
+            {
                 Ok(())
             }
             (one, other) if one == other || bits(one).is_some() && bits(one) == bits(other) => {
@@ -203,21 +274,33 @@ impl Comparison<'_> {
     }
 
     fn elements(&self, first: &Value, second: &Value, field: &str) -> Same {
+        let kinds = [first.origin.kind, second.origin.kind];
+        let is_other_kind = kinds[0].differs_from(kinds[1]);
+        if is_other_kind && kinds.contains(&Kind::Set) {
+            return Err(only_in_one(field, "a set"));
+        }
         let mut others = second.elements();
         // A tuple may have gained elements with defaults.
         let in_order = first.elements().try_for_each(|it| match others.next() {
             Some(other) => self.values(&it, &other, field),
-            None if it.is_default => Ok(()),
+            None if it.is_default || *self == Comparison::Shared => Ok(()),
             None => Err(changed(field)),
         });
         // With one element, a second attempt would only double the work at each level.
-        if in_order.is_ok() || second.elements().nth(1).is_none() {
+        if in_order.is_ok() || is_other_kind || second.elements().nth(1).is_none() {
             return in_order;
         }
         // A `HashSet` comes back in another order.
         let (first, second): (Vec<_>, Vec<_>) =
             (first.elements().collect(), second.elements().collect());
-        let (_, lost, mut spare) = pair_up(first.iter(), second.iter(), |it| it.unordered_hash());
+        let hash = |it: &Cow<Value>| it.unordered_hash();
+        if first.iter().map(hash).eq(second.iter().map(hash)) {
+            return in_order;
+        }
+        let (pairs, lost, mut spare) = pair_up(first.iter(), second.iter(), |it| hash(it));
+        for (one, other) in pairs {
+            self.values(one, other, field)?;
+        }
         let is_set = lost.iter().all(|it| {
             let at = spare
                 .iter()
@@ -231,7 +314,16 @@ impl Comparison<'_> {
         let (pairs, lost, mut spare) = pair_up(first.entries(), second.entries(), |(key, _)| {
             key.unordered_hash()
         });
-        for ((key, value), (_, other)) in pairs {
+        for ((key, value), (other_key, other)) in pairs {
+            // Only a field can have a mark.
+            let kind = if value.is_default && self.is_decoded() {
+                Kind::Field
+            } else {
+                key.key_kind
+            };
+            if kind.differs_from(other_key.key_kind) {
+                return Err(only_in_one(key.name(), "a field, and not a key of a map,"));
+            }
             let field = if first.token == Token::Struct {
                 key.name()
             } else {
@@ -240,11 +332,12 @@ impl Comparison<'_> {
             self.values(value, other, field)?;
         }
         for (key, value) in lost {
-            let is_skipped = match (self.skipped, second.token) {
+            let is_skipped = match (self, second.token) {
+                (Comparison::Shared, _) => true,
                 // With `flatten`, serde does not say which fields it skips.
                 (_, Token::Map) => value.token == Token::None,
-                (Some(skipped), _) => skipped.contains(&key.name()),
-                (None, _) => true,
+                (Comparison::Decoded(skipped), _) => skipped.contains(&key.name()),
+                (Comparison::Answered, _) => true,
             };
             if value.is_default || is_skipped {
                 continue;

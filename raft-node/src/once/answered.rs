@@ -83,7 +83,7 @@ impl Answered {
     /// Returns `None` if the output is too large.
     pub(super) fn encode<O: Serialize + DeserializeOwned>(&self, output: &O) -> Option<Bytes> {
         let fits = || encoding::size(output) <= MAX_OUTPUT;
-        let by_name = || named::encode_to_store(output).ok();
+        let by_name = || named::encode_output(output);
         let mut bytes = if self.is_named {
             by_name().filter(|it| it.len() <= MAX_OUTPUT || fits())?
         } else {

@@ -105,7 +105,7 @@ impl<O: Clone + Serialize + DeserializeOwned> ClusterState<O> {
     }
 
     pub(super) fn write_with_names(&self, to: &mut dyn Write) -> io::Result<()> {
-        let encode = |output: &O| named::encode_to_store(output).ok().map(Bytes::from);
+        let encode = |output: &O| named::encode_output(output).map(Bytes::from);
         let sessions = self.sessions.convert(encode);
         self.write_head(&sessions, to)?;
         if self.is_named {
