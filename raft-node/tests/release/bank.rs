@@ -10,7 +10,7 @@ use raft_node::{Context, StateMachine};
 use serde::{Deserialize, Serialize};
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-pub(crate) struct Bank {
+pub(crate) struct Bank<const VERSION: u32> {
     pub(crate) balances: BTreeMap<String, i64>,
     pub(crate) orders: Vec<Order>,
     /// The index, the time in microseconds and the cluster version of each order.
@@ -38,10 +38,10 @@ pub(crate) struct Receipt {
     pub(crate) total: i64,
 }
 
-impl StateMachine for Bank {
+impl<const VERSION: u32> StateMachine for Bank<VERSION> {
     type Command = Order;
     type Output = Receipt;
-    const VERSION: u32 = 2;
+    const VERSION: u32 = VERSION;
 
     fn before_apply(&mut self, context: &Context) {
         let time = context.time.duration_since(UNIX_EPOCH).unwrap();

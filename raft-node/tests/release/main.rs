@@ -1,4 +1,4 @@
-//! A data directory and a backup that release e2abddda wrote, for a program with `VERSION = 2`.
+//! Data directories and backups that release e2abddda wrote, for programs with `VERSION` 1 and 2.
 //! The script `fixtures/record` made them.
 //!
 //! If a test fails, users could not open their files: change the code, and not the test.
@@ -17,20 +17,18 @@ use raft_node::transport::MemoryTransport;
 use raft_node::{Node, backup};
 use tempfile::TempDir;
 
-const ARCHIVE: &str = concat!(
-    env!("CARGO_MANIFEST_DIR"),
-    "/tests/release/fixtures/e2abddda.tar.gz"
-);
+const FIXTURES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/release/fixtures");
 
-fn unpack() -> TempDir {
+fn unpack(version: u32) -> TempDir {
+    let archive = format!("{FIXTURES}/e2abddda-v{version}.tar.gz");
     let files = TempDir::new().unwrap();
     let mut tar = Command::new("tar");
-    let status = tar.args(["-xzof", ARCHIVE]).current_dir(&files).status();
+    let status = tar.args(["-xzof", &archive]).current_dir(&files).status();
     assert!(status.unwrap().success());
     files
 }
 
-async fn start(directory: &Path) -> Node<Once<Bank>> {
+async fn start<const VERSION: u32>(directory: &Path) -> Node<Once<Bank<VERSION>>> {
     let builder = Node::open(directory).transport(MemoryTransport::new());
     let builder = builder.patience(Duration::from_secs(120));
     builder.start().await.unwrap()
@@ -38,17 +36,17 @@ async fn start(directory: &Path) -> Node<Once<Bank>> {
 
 /// Checks the contents of the directory `data`. Checks them again after a restart, because the node
 /// may have migrated its files.
-async fn opens_completely(files: &Path, data: &str) {
+async fn opens_completely<const VERSION: u32>(files: &Path, data: &str) {
     let contexts = fs::read_to_string(files.join("contexts")).unwrap();
     for _ in 0..2 {
-        let node = start(&files.join(data)).await;
+        let node = start::<VERSION>(&files.join(data)).await;
         let bank = node.read(|once| once.machine().clone()).await.unwrap();
         assert_eq!(bank.orders, [orders("saved"), orders("logged")].concat());
         let balances = [("logged".into(), 70), ("saved".into(), 70)];
         assert_eq!(bank.balances, balances.into());
         // The retries below add contexts.
         assert_eq!(format!("{:?}", &bank.contexts[..8]), contexts);
-        assert_eq!(bank.migrations, [2]);
+        assert_eq!(bank.migrations, (2..=VERSION).collect::<Vec<_>>());
 
         // A retry gets the stored output, and is not applied again.
         let retries = keyed_orders("saved").chain(keyed_orders("logged"));
@@ -60,7 +58,7 @@ async fn opens_completely(files: &Path, data: &str) {
         node.stop().await;
     }
 
-    let node = start(&files.join(data)).await;
+    let node = start::<VERSION>(&files.join(data)).await;
     let order = keyed_orders("new").next().unwrap();
     assert_eq!(node.propose(order).await.unwrap().unwrap().number, 9);
     node.stop().await;
@@ -68,22 +66,46 @@ async fn opens_completely(files: &Path, data: &str) {
 
 #[tokio::test]
 async fn a_directory_of_the_release_opens_and_its_log_is_replayed() {
-    let files = unpack();
-    opens_completely(files.path(), "data").await;
+    let files = unpack(2);
+    opens_completely::<2>(files.path(), "data").await;
 }
 
 #[tokio::test]
 async fn a_backup_of_the_release_is_restored() {
-    let files = unpack();
+    let files = unpack(2);
     let files = files.path();
-    backup::restore::<Once<Bank>>(&files.join("backup"), &files.join("new")).unwrap();
-    opens_completely(files, "new").await;
+    backup::restore::<Once<Bank<2>>>(&files.join("backup"), &files.join("new")).unwrap();
+    opens_completely::<2>(files, "new").await;
 }
 
 #[tokio::test]
 async fn a_directory_of_the_release_is_recovered_as_a_new_cluster() {
-    let files = unpack();
+    let files = unpack(2);
     let files = files.path();
-    backup::recover::<Once<Bank>>(&files.join("data"), &files.join("new")).unwrap();
-    opens_completely(files, "new").await;
+    backup::recover::<Once<Bank<2>>>(&files.join("data"), &files.join("new")).unwrap();
+    opens_completely::<2>(files, "new").await;
+}
+
+#[tokio::test]
+async fn the_files_of_version_1_open_too() {
+    let files = unpack(1);
+    let files = files.path();
+    backup::restore::<Once<Bank<1>>>(&files.join("backup"), &files.join("restored")).unwrap();
+    backup::recover::<Once<Bank<1>>>(&files.join("data"), &files.join("recovered")).unwrap();
+    for data in ["data", "restored", "recovered"] {
+        opens_completely::<1>(files, data).await;
+    }
+}
+
+#[tokio::test]
+async fn a_directory_of_version_1_rises_to_version_2() {
+    let files = unpack(1);
+    let node = start::<2>(&files.path().join("data")).await;
+    let has_risen = node.wait_for(|once| (once.machine().migrations == [2]).then_some(()));
+    tokio::time::timeout(Duration::from_secs(120), has_risen)
+        .await
+        .unwrap()
+        .unwrap();
+    node.stop().await;
+    opens_completely::<2>(files.path(), "data").await;
 }
