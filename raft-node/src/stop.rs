@@ -26,7 +26,7 @@ pub enum StopKind {
     StorageFull,
     /// The log, the vote or a snapshot cannot be read or written.
     Storage,
-    /// The state machine has panicked, or returned an error.
+    /// The state machine has panicked, returned an error, or migrated to a state that cannot be stored.
     StateMachine,
     /// Any other cause.
     Other,

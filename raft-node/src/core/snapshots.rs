@@ -13,7 +13,8 @@ use raft_kernel::{
 
 use super::view::reference;
 use super::{Core, ELECTION_TICKS};
-use crate::store::{LogReader, SnapshotInfo};
+use crate::stop::{StopKind, StopReason};
+use crate::store::{LogReader, SnapshotInfo, StoreError};
 
 /// How long a snapshot is kept once no follower needs it, in ticks.
 const KEPT_TICKS: u32 = 2 * ELECTION_TICKS;
@@ -101,6 +102,8 @@ pub(super) struct Requested {
 pub(super) struct Retries {
     /// The number of snapshots in a row that could not be taken.
     not_taken: u32,
+    /// Whether the last attempt has left the node without a way to send its state.
+    is_unsendable: bool,
     /// The number of streamed snapshots in a row that did not arrive.
     not_sent: u32,
     /// No snapshot is requested before this tick.
@@ -141,7 +144,7 @@ impl<L: LogReader, W, R, O: Clone> Core<L, W, R, O> {
     fn publish(&mut self, snapshot: &SnapshotInfo) {
         // A newer snapshot from the leader may have arrived meanwhile.
         self.view.set_newer_snapshot(reference(snapshot));
-        self.retries.not_taken = 0;
+        (self.retries.not_taken, self.retries.is_unsendable) = (0, false);
         if let Some(requested) = &mut self.requested {
             (requested.written, requested.length) = (Some(snapshot.index), snapshot.length);
         }
@@ -161,6 +164,21 @@ impl<L: LogReader, W, R, O: Clone> Core<L, W, R, O> {
             && let Some(successor) = self.successor()
         {
             self.transfer(successor)?;
+        }
+        Ok(())
+    }
+
+    /// Fails if, after this error of a snapshot, no other node can get the state. Usually, the last
+    /// snapshot and the log still lead to it, but not across a rise of the version.
+    pub(crate) fn require_sendable_state(&mut self, error: &StoreError) -> Result<(), StopReason> {
+        let is_unsendable = error.is_unstorable() && !self.view.snapshot_covers_floor();
+        // The first attempt may have begun before the rise.
+        if std::mem::replace(&mut self.retries.is_unsendable, is_unsendable) && is_unsendable {
+            let why = format!(
+                "since the version has risen, the state cannot be sent to other nodes: {error}. \
+                 Nothing is lost: a corrected program applies the log again"
+            );
+            return Err(StopReason::new(StopKind::StateMachine, why));
         }
         Ok(())
     }

@@ -59,6 +59,11 @@ impl<L: LogReader> View<L> {
         self.floor.store(index, Ordering::Relaxed);
     }
 
+    /// Whether a new member can get the state from the newest snapshot and the entries after it.
+    pub(super) fn snapshot_covers_floor(&self) -> bool {
+        self.newest().index >= self.floor.load(Ordering::Relaxed)
+    }
+
     /// Sets the newest snapshot.
     pub(crate) fn set_snapshot(&self, snapshot: Snapshot) {
         *self.newest() = snapshot;

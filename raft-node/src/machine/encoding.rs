@@ -45,6 +45,18 @@ impl fmt::Display for Incompatible {
 
 impl std::error::Error for Incompatible {}
 
+/// A state that its own type cannot read back.
+#[derive(Debug)]
+pub(crate) struct Unstorable(String);
+
+impl fmt::Display for Unstorable {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.0)
+    }
+}
+
+impl std::error::Error for Unstorable {}
+
 pub(crate) fn incompatible(why: impl Into<String>) -> io::Error {
     io::Error::new(io::ErrorKind::InvalidData, Incompatible(why.into()))
 }
@@ -233,7 +245,12 @@ pub(crate) fn image<S: StateMachine>(state: &S, readers: &Readers) -> io::Result
     {
         return Ok(image);
     }
-    let invalid = |why| io::Error::new(io::ErrorKind::InvalidData, unreadable::<S>(&why));
+    let invalid = |why| {
+        io::Error::new(
+            io::ErrorKind::InvalidData,
+            Unstorable(unreadable::<S>(&why)),
+        )
+    };
     let own = Schema::of::<S>();
     // Only a type that the schema cannot see into may need its human-readable form.
     let encoded = if own.has_gaps() {

@@ -385,7 +385,12 @@ where
                 self.tally.count_snapshot_taken();
                 self.core.offered_snapshot(&info);
             }
-            Done::NoSnapshot => self.core.snapshot_failed()?,
+            Done::NoSnapshot(error) => {
+                self.core
+                    .require_sendable_state(&error)
+                    .map_err(End::Failed)?;
+                self.core.snapshot_failed()?;
+            }
             Done::Saved(index) => {
                 let unneeded = self.core.saved(index);
                 let _ = self.to_store.send(ToStore::Remove(unneeded));

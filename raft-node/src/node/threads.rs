@@ -71,7 +71,7 @@ pub(super) enum Done<O, R> {
     /// A snapshot is ready to be streamed to one follower.
     SnapshotOffered(SnapshotInfo),
     /// A snapshot could not be taken.
-    NoSnapshot,
+    NoSnapshot(StoreError),
     /// The state machine has saved its state, which includes all entries up to this index.
     Saved(Index),
     /// One removal job has finished: the snapshots and entries in its [`Unneeded`] are gone.
@@ -348,7 +348,7 @@ fn write_snapshots<N: SnapshotStore, O>(
             Err(error) => {
                 let failures = &upkeep.failures;
                 failures.record(Chore::SnapshotWrite, "cannot take a snapshot", &error);
-                Done::NoSnapshot
+                Done::NoSnapshot(error)
             }
         };
         is_writing.store(false, Ordering::Release);

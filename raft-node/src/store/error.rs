@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::{fmt, io};
 
 use crate::disk::{self, Directory};
-use crate::machine::encoding::{Incompatible, is_incompatible};
+use crate::machine::encoding::{Incompatible, Unstorable, is_incompatible};
 use crate::wal::LogError;
 
 /// A failure of a store. If a log entry or a vote could not be written, it stops the node, because
@@ -38,6 +38,12 @@ impl StoreError {
     /// Whether the data is intact, but was written by a program with other types or versions.
     pub fn is_incompatible(&self) -> bool {
         self.cause.is::<Incompatible>()
+    }
+
+    /// Whether a snapshot has failed because the state cannot be read back.
+    pub(crate) fn is_unstorable(&self) -> bool {
+        let cause = self.cause.downcast_ref().and_then(io::Error::get_ref);
+        matches!(cause, Some(cause) if cause.is::<Unstorable>())
     }
 
     /// Creates an error for a failed operation on the file `name`.

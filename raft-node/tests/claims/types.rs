@@ -11,7 +11,7 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use crate::nodes::Site;
+use crate::nodes::{Site, until};
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(try_from = "String")]
@@ -59,6 +59,21 @@ enum Ordinary {
     },
     Sparse(Sparse),
     Blob(Vec<u8>),
+    Ambiguous(Vec<Ambiguous>),
+}
+
+/// Each second variant is read as the one before it.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(untagged)]
+enum Ambiguous {
+    Text(String),
+    Email(Email),
+    Small(u8),
+    Large(u64),
+    List(Vec<u8>),
+    Set(HashSet<u8>),
+    Full { id: u8, note: Option<u8> },
+    Short { id: u8 },
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -91,6 +106,7 @@ fn stores_ordinary_types<const VERSION: u32>() -> Result<(), NodeFailed> {
         {"Tagged": {"kind": "Host", "address": "::1", "owners": ["a@", "b@", "c@", "d@"]}},
         {"Adjacent": {"kind": "Busy", "with": {"load": 0.1}}},
         {"Flat": {"id": 1, "x": {"kind": "Idle"}, "y": {"kind": "Busy", "with": {"load": 1}}}},
+        {"Ambiguous": ["a@b", 1, 300, [2, 1], {"id": 1}]},
         {"Sparse": {"count": 1}},
     ]);
     let mut cluster = SteppedCluster::<Once<Last<Ordinary, VERSION>>>::new(3)?;
@@ -135,6 +151,85 @@ fn a_command_that_fits_version_1_or_is_accepted_also_fits_a_snapshot() -> Result
         cluster.take_snapshot(1)?;
     }
     Ok(())
+}
+
+#[test]
+fn a_command_that_would_come_back_as_another_variant_is_refused() -> Result<(), NodeFailed> {
+    let mut cluster = SteppedCluster::<Once<Last<Ordinary, 2>>>::new(1)?;
+    for value in [
+        Ambiguous::Email(Email("a@b".to_owned())),
+        Ambiguous::Large(1),
+        Ambiguous::Set([1].into()),
+        Ambiguous::Short { id: 1 },
+    ] {
+        let request = cluster.propose(1, &Keyed::new(Ordinary::Ambiguous(vec![value]), None))?;
+        cluster.settle()?;
+        let answer = format!("{:?}", cluster.answer(request));
+        assert!(
+            answer.contains("NotDone") && answer.contains("`untagged`"),
+            "{answer}"
+        );
+    }
+    Ok(())
+}
+
+/// Bypasses the validation of its own field.
+#[derive(Default, Serialize, Deserialize)]
+struct Owner(Option<Email>);
+
+impl StateMachine for Owner {
+    type Command = String;
+    type Output = ();
+    const VERSION: u32 = 3;
+
+    fn apply(&mut self, text: String) {
+        self.0 = Some(Email(text));
+    }
+}
+
+#[tokio::test]
+async fn an_unstorable_state_reaches_new_members_through_the_log_or_stops_the_node() {
+    let site = Site::new();
+    let node = |name| {
+        site.node_with::<Owner>(name)
+            .patience(Duration::from_secs(120))
+    };
+    let held = |name| node(name).max_cluster_version(2).snapshots(1, u64::MAX, 0);
+    let one = held("one").start().await.unwrap();
+    one.propose("a@b".to_owned()).await.unwrap();
+    // A member can join only once there is a snapshot of version 2.
+    let two = held("two").join(one.address()).start().await.unwrap();
+    two.joined().await.unwrap();
+    one.propose("nobody".to_owned()).await.unwrap();
+    until(&one, |_| {
+        one.failures()
+            .counts()
+            .any(|(name, count)| name == "snapshot_write" && count > 2)
+    })
+    .await;
+    let three = held("three").join(one.address()).start().await.unwrap();
+    three.joined().await.unwrap();
+    assert_eq!(
+        three.read(|it| it.0.clone()).await,
+        Ok(Some(Email("nobody".to_owned())))
+    );
+
+    let alone = node("alone").max_cluster_version(2).start().await.unwrap();
+    alone.propose("nobody".to_owned()).await.unwrap();
+    alone.stop().await;
+    let stopped = async {
+        match node("alone").start().await {
+            Ok(alone) => alone.stopped().await.to_string(),
+            Err(error) => error.to_string(),
+        }
+    };
+    let why = tokio::time::timeout(Duration::from_secs(60), stopped)
+        .await
+        .unwrap();
+    assert!(
+        why.contains("cannot be sent") && why.contains("Owner"),
+        "{why}"
+    );
 }
 
 /// By name, it writes another field than it reads.
