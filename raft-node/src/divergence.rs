@@ -36,8 +36,8 @@
 //!
 //! - The order of elements counts in a `Vec`, `VecDeque`, `LinkedList`, slice, array or tuple. It
 //!   is ignored in maps, sets, heaps and unknown collections. It is also ignored in a list behind
-//!   serde's `with`, `into`, `transparent` or `untagged`, or directly in a type that serde renames
-//!   or that a variant with `tag` wraps, because such a list may have been collected from a set.
+//!   serde's `with`, `into` or `transparent`, or that is a whole `untagged` variant, because such a
+//!   list may have been collected from a set.
 //! - If your own serialization code turns a set into a string, or into a `Vec` inside another value,
 //!   it must sort the set. Otherwise, equal states look different.
 //! - During an upgrade, the fields that both programs have are compared, without regard to order.

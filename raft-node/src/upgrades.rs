@@ -5,13 +5,19 @@
 //! A command, an output or a state can have any type whose `Deserialize` reads what its `Serialize`
 //! writes. That includes `Decimal`, `Uuid`, dates and times, `serde_json::Value`, validated
 //! newtypes, and serde's `tag`, `untagged` and `flatten`. By name, a command can be nested 128
-//! levels deep, and a state 256. The variants of an `untagged` enum must look different when they
-//! are stored: after a `String` variant, a `Decimal` variant is read as a string, without an error.
+//! levels deep, and a state 256.
 //!
-//! The node reads each command back before it proposes it, and each snapshot before it stores it. A
-//! new node refuses to start if its first state fails that test; in version 1, only a state with
+//! The node reads each command back before it proposes it, and each snapshot before it stores it.
+//! The value must come back with the same types. For example, a `Decimal` is refused if an
+//! `untagged` enum would read it as its earlier `String` variant. Such an output reaches its
+//! client, but is not remembered for a retry.
+//!
+//! A new node refuses to start if its first state fails that test; in version 1, only a state with
 //! types such as those above is tested at the start. If a later state fails, the node logs a
-//! warning and keeps its whole log.
+//! warning, counts it in [`Node::failures`](crate::Node::failures), and cannot write backups. It
+//! keeps its last snapshot and the log after it, from which other nodes still get the state. That
+//! does not work across a [rise of the version](#other-changes), so a node that cannot store its
+//! migrated state stops.
 //!
 //! # Safe changes
 //!
@@ -25,18 +31,8 @@
 //! A command that the old program can read must have the same effect in the new one, and leave new
 //! fields of the state at their defaults. A default must never change, because it is also the value
 //! of the field in older data. Use `#[serde(rename)]` to keep a stored name. The variants of an
-//! `untagged` enum have no names, so add new ones at the end.
-//!
-//! Two changes are **not safe, and the check below does not catch them**. For both, put the new type
-//! in a new variant, or [replace the field](#other-changes) that holds it:
-//!
-//! - A new field in a struct that collects unknown fields in a map with `flatten`. The old program
-//!   takes it for an entry of that map, so its state differs, or it cannot read the snapshot.
-//! - A list that becomes a set, or the reverse. The programs may see the elements in different
-//!   orders.
-//!
-//! When a command's struct gets its first field with `flatten`, [`Once`](crate::once::Once) takes a
-//! retry through the other program for a different command, and refuses it.
+//! `untagged` enum have no names, so add new ones at the end. Do not move a field such as an
+//! `IpAddr` under `flatten`, where serde reads only its human-readable form.
 //!
 //! # How commands are checked
 //!
@@ -47,19 +43,45 @@
 //! | situation | what happens |
 //! |---|---|
 //! | A new field has its default value | It is stored with a mark that lets old programs ignore it |
-//! | A member would reject, drop or round anything | The command fails with [`Reason::Incompatible`](crate::Reason::Incompatible), before the log |
-//! | A member with another program is down | The command needs a majority that reads it. It must also fit that member's announced types, or have the same fields and variants as one of the last 4096 entries. A validation of that member's cannot be checked, nor a change between `String` and a type such as `Uuid` |
+//! | A member would reject, drop or round anything, read a list as a set or a field as a key of a map, or the reverse | The command fails with [`Reason::Incompatible`](crate::Reason::Incompatible), before the log |
+//! | A part of the state is a list on one member and a set on another | All commands fail in the same way until the members agree again. [Replace the field](#other-changes) instead |
+//! | A member with another program is down | The command needs a majority that reads it. It must also fit that member's announced types, or have the same fields and variants as one of the last 4096 entries. Each scalar and sequence must have a Rust type of the same name there, unless that type is a `String` or a number that holds the value |
 //! | A node is rolled back before anything new was used | It works. Once it has announced its types, new commands are refused again |
 //! | A node is rolled back, or joins with an old program, after something new was used | It stops, and names the type, the field or variant, and the remedy |
 //!
-//! Announced types do not show what is under `tag`, `untagged` and `flatten`, or what follows a
-//! validated type in a tuple. In these places, a tuple cannot grow, and a new option must default
-//! to `None`. Under the three attributes, a struct with `deny_unknown_fields` cannot grow either. A
-//! member whose release of this crate cannot be asked is judged like one that is down, so upgrade
-//! the crate and your types in separate steps.
+//! A member whose release of this crate cannot be asked is judged like one that is down, and
+//! announces no Rust types. So upgrade the crate and your types in separate steps.
 //!
 //! To test an upgrade, run both programs in a [`SteppedCluster`](crate::testing::SteppedCluster),
 //! and call `upgrade`, `roll_back` and `take_snapshot`.
+//!
+//! # What cannot be checked
+//!
+//! - **Code.** Serde shows the name of a validated type, but not its rules. A member that is down
+//!   is assumed to have the same rules.
+//! - **Hidden types, without a value.** Under `tag`, `untagged` and `flatten`, serde reads from a
+//!   private buffer, and what follows a validated type in a tuple is reached only with a valid
+//!   value. So these types are not announced. A change in them, such as from `String` to `Uuid` or
+//!   from a list to a set, is noticed only in commands, and only by members that answer.
+//! - **The variant of an `untagged` enum.** Serde writes only its contents. If the same code writes
+//!   two variants, as in `A(String)` and `B(String)`, the second is read as the first.
+//! - **The types that wrote earlier data.** A set reads a stored list, without its order and its
+//!   duplicates. A flattened map takes a stored field that is not marked as a default, and a new
+//!   field takes a stored entry of its name.
+//!
+//! A member that gets a command that it cannot read stops until it is upgraded. One that has more
+//! or fewer values than the others is reported as [diverged](crate::divergence).
+//!
+//! These defaults may get no mark, and then count as something new:
+//!
+//! - `Some` in a hidden type
+//! - a field of a command that has more than 64 fields and flattened entries in one struct
+//! - a field of a hidden type that has replaced two old ones, if only one of those had the field
+//!
+//! [`Once`](crate::once::Once) knows a command only by a checksum without the marked fields. It
+//! takes a retry for a different command, and refuses it, if the first attempt had a mark that the
+//! retry lacks. That can happen to a hidden field after a rollback, or if it has a default in only
+//! one program.
 //!
 //! # Other changes
 //!
@@ -107,3 +129,8 @@
 //! further decoding for each field that the cluster's first program, or a member's, may lack. By
 //! name, a `Vec<u8>` takes up to three bytes for each of its own. That does not count towards a
 //! command's limit until it reaches 15.5 MiB, but `bytes::Bytes` is smaller and faster.
+//!
+//! Version 1 encodes each command and snapshot a second time, to find fields that
+//! `skip_serializing_if` leaves out. For the data of that benchmark, this pass alone took 0.7 µs of
+//! processor time for a command, and 22 ms for 100 000 jobs, on a busy machine with two cores. The
+//! node applies no commands while it encodes a snapshot.

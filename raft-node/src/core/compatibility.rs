@@ -105,6 +105,10 @@ impl Compatibility {
         self.others = programs.distinct();
         self.others
             .retain(|it| **it != self.own && !self.own.command.has_same_names(&it.command));
+        // The others mark the defaults that our schema hides. A retry must have the same marks.
+        if !self.others.is_empty() && self.own.command.has_gaps() {
+            self.others.push(Arc::new(self.own.clone()));
+        }
         self.defaults = match programs.defaults() {
             Defaults::Mark => Defaults::Mark,
             // A command must keep the fields that the same command has on those members.

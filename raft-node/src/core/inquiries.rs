@@ -39,6 +39,8 @@ const SEARCHED_BYTES: u64 = 1 << 20;
 /// The maximum number of known forms, each of which takes 8 bytes.
 const MAX_FORMS: usize = 1 << 17;
 
+type Reread = fn(&[u8]) -> Result<Vec<u8>, named::Error>;
+
 pub(super) struct Inquiries {
     id: NodeId,
     /// The label of this program.
@@ -59,7 +61,7 @@ pub(super) struct Inquiries {
     searched: Index,
     pub(super) outbox: Vec<Message>,
     type_name: &'static str,
-    reread: fn(&[u8]) -> Result<Vec<u8>, named::Error>,
+    reread: Reread,
     fits_first_decoder: fn(&[u8]) -> bool,
 }
 
@@ -196,7 +198,9 @@ impl Inquiries {
                 if !(self.fits_first_decoder)(command) {
                     return refusal(node, "its release of raft-node does not support this type");
                 }
-                if let Some(why) = inquiry.doubt(node, types, &self.schema, &self.forms) {
+                if let Some(why) =
+                    inquiry.doubt(node, types, &self.schema, self.reread, &self.forms)
+                {
                     return refusal(node, &why);
                 }
                 continue;
@@ -222,7 +226,9 @@ impl Inquiries {
             }
             if !self.absent.contains(&node) {
                 must_wait = true;
-            } else if let Some(why) = inquiry.doubt(node, types, &self.schema, &self.forms) {
+            } else if let Some(why) =
+                inquiry.doubt(node, types, &self.schema, self.reread, &self.forms)
+            {
                 doubted = Some((node, why));
             }
         }
@@ -324,15 +330,17 @@ impl Inquiry {
         node: NodeId,
         types: Option<&Arc<Types>>,
         own: &Schema,
+        reread: Reread,
         forms: &BTreeSet<u64>,
     ) -> Option<String> {
         // A member that has announced nothing is treated like one that joins later.
         let schema = &types?.command;
         let (doubts, other_type) = self.doubts.entry(node).or_insert_with(|| {
-            (
-                named::doubts(&self.command, schema),
-                named::other_type(&self.command, own, schema),
-            )
+            let mut doubts = named::doubts(&self.command, schema);
+            // With unchanged types, such a field is an alias, or was skipped.
+            doubts.retain(|it| !it.is_about_default || own != schema);
+            named::allow_any_list_length(&mut doubts, &reread(&self.command).unwrap_or_default());
+            (doubts, named::other_type(&self.command, own, schema))
         });
         // The first release can never dispel a doubt, and its unchanged types have to keep working.
         let counts =

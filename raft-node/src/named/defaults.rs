@@ -156,9 +156,14 @@ fn field(family: u64, value: &Value, at: usize) -> Field {
 /// Identifies the field or variant that encloses the part of `value` at this position, and how deep
 /// the part is in it. The depth tells a tuple from a list of the same length inside it.
 fn enclosing(value: &Value, at: usize, outer: u64) -> u64 {
+    let key = || &value.parts[at & !1];
     match value.token {
         Token::Variant(name) => hash(&name),
-        Token::Struct => hash(&value.parts[at & !1].name()),
+        Token::Struct | Token::Map
+            if value.token == Token::Struct || key().key_kind == Kind::Field =>
+        {
+            hash(&(key().name(), value.origin.type_hash))
+        }
         _ => hash(&outer),
     }
 }

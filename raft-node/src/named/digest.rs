@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use std::rc::Rc;
 
 use super::format::{Token, Writer};
+use super::marks::{Field, find_marked};
 use super::value::Value;
 
 /// Limits each of the two searches: its checksums together cover this many bytes.
@@ -48,14 +49,6 @@ pub(crate) fn digests_of_field<'a>(
     )
 }
 
-fn find_marked<'a>(value: &Value<'a>, names: &mut BTreeSet<&'a str>) {
-    let marked = value.entries().filter(|(_, it)| it.is_default);
-    names.extend(marked.map(|(key, _)| key.name()));
-    for part in &value.parts {
-        find_marked(part, names);
-    }
-}
-
 /// Identifies what may be a struct, by its depth and the names of its fields.
 fn struct_id(value: &Value, depth: u32) -> Option<u32> {
     matches!(value.token, Token::Struct | Token::Map).then_some(())?;
@@ -90,7 +83,7 @@ fn swaps(value: &Value) -> Vec<Vec<u32>> {
     ids.iter().map(|id| vec![*id]).chain(several).collect()
 }
 
-fn digest(value: &Value, kept: &[&str], swapped: &[u32], depth: u32) -> u32 {
+fn digest(value: &Value, kept: &[Field], swapped: &[u32], depth: u32) -> u32 {
     // A CRC is linear, so sums of plain CRCs would collide easily.
     let join = |first: u32, second: u32| {
         let mixed =
@@ -112,12 +105,13 @@ fn digest(value: &Value, kept: &[&str], swapped: &[u32], depth: u32) -> u32 {
     if !is_struct && token != Token::Map {
         return value
             .elements()
-            .filter(|it| !it.is_default)
-            .fold(head, |sum, it| join(sum, of_part(&it)));
+            .enumerate()
+            .filter(|(at, it)| !it.is_default || kept.contains(&("", *at)))
+            .fold(head, |sum, (_, it)| join(sum, of_part(&it)));
     }
     let entries = value
         .entries()
-        .filter(|(key, it)| !it.is_default || kept.contains(&key.name()));
+        .filter(|(key, it)| !it.is_default || kept.contains(&(key.name(), 0)));
     entries.fold(head, |sum, (key, it)| {
         let key = if is_struct {
             crc32fast::hash(key.name().as_bytes())

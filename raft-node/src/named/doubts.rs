@@ -1,10 +1,10 @@
 //! Compares a value with the schema of a member that cannot be asked.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::format::{Token, hash};
-use super::origin::{NUMBER, STRING};
-use super::schema::{Id, Schema, Shape};
+use super::origin::{Kind, NUMBER, STRING};
+use super::schema::{Compound, Id, MAY_REQUIRE_MORE, Schema, Shape};
 use super::value::{Value, only_in_one};
 use super::{printable, unknown};
 
@@ -15,6 +15,25 @@ pub(crate) struct Doubt {
     pub(crate) why: String,
     /// Whether the only trouble is that the schema is silent about a part without any names.
     pub(crate) is_slight: bool,
+    /// Whether the value only lacks a field that may have a default.
+    pub(crate) is_about_default: bool,
+    /// The length of a sequence, if the doubt is about that length. It matters only in a tuple.
+    length: Option<usize>,
+}
+
+/// Drops the doubts about the lengths of lists, given the value's [`reread`](super::reread) form.
+pub(crate) fn allow_any_list_length(doubts: &mut Vec<Doubt>, reading: &[u8]) {
+    let Ok(value) = Value::parse(reading) else {
+        return;
+    };
+    let (mut rest, mut tuples) = (vec![&value], BTreeSet::new());
+    while let Some(value) = rest.pop() {
+        if value.origin.kind == Kind::Tuple {
+            tuples.insert(value.elements().count());
+        }
+        rest.extend(&value.parts);
+    }
+    doubts.retain(|it| it.length.is_none_or(|length| tuples.contains(&length)));
 }
 
 /// Everything in a value that the schema does not show to be readable.
@@ -89,7 +108,22 @@ impl<'s> Walk<'s> {
                 _ => format!("in `{}`, {why}", printable(within)),
             },
             is_slight: false,
+            is_about_default: false,
+            length: None,
         })
+    }
+
+    fn absent_fields(&mut self, value: &Value, id: Id, fields: &Compound, form: u64) {
+        let is_absent = |name: &&String| value.entries().all(|(key, _)| key.name() != *name);
+        if let Some(name) = fields.required.iter().find(is_absent) {
+            let why = format!("the field `{}` is required", printable(name));
+            self.note(form, &fields.name, &why);
+        } else if self.schema.type_name(id) == Some(MAY_REQUIRE_MORE)
+            && let Some(name) = fields.parts.iter().map(|it| &it.0).find(is_absent)
+        {
+            let why = format!("the field `{}` may be required", printable(name));
+            self.note(form, &fields.name, &why).is_about_default = true;
+        }
     }
 
     fn value(&mut self, value: &Value, id: Id, place: u64, mut within: &'s str) {
@@ -120,9 +154,22 @@ impl<'s> Walk<'s> {
                 form = hash(&(form, names(), tags));
                 let doubt = self.note(form, within, "only that program can tell if a value fits");
                 doubt.is_slight = !matches!(token, Token::Struct | Token::Variant(_));
+                if token == Token::Seq {
+                    let unmarked = value.elements().filter(|it| !it.is_default).count();
+                    let doubt = self.note(
+                        hash(&(form, unmarked)),
+                        within,
+                        "a tuple may have another length",
+                    );
+                    (doubt.is_slight, doubt.length) = (true, Some(value.elements().count()));
+                }
             }
             (token, _) if !fits(token, shape) => {
                 self.note(form, within, "a value has another type, or is out of range");
+                // If the log shows that the type reads it after all, its parts still count.
+                if !value.parts.is_empty() {
+                    self.value(value, Id::MAX, place, within);
+                }
                 return;
             }
             (_, Shape::Tuple(ids))
@@ -137,20 +184,19 @@ impl<'s> Walk<'s> {
                 return;
             }
             (_, Shape::Struct(parts)) => {
-                let is_absent =
-                    |name: &&String| value.entries().all(|(key, _)| key.name() != *name);
-                if let Some(name) = parts.required.iter().find(is_absent) {
-                    let why = format!("the field `{}` is required", printable(name));
-                    self.note(hash(&(form, names())), within, &why);
-                }
+                self.absent_fields(value, id, parts, hash(&(form, names())));
             }
             _ => {}
         }
         for (at, part) in value.elements().enumerate() {
             let (name, step) = match (value.token, shape) {
                 (Token::Struct, _) if at % 2 == 0 => continue,
-                // The names are part of the map's own form.
-                (Token::Map, Shape::Opaque) if at % 2 == 0 && !part.name().is_empty() => continue,
+                // With `flatten`, these are the names of fields.
+                (Token::Map, Shape::Opaque | Shape::Struct(_))
+                    if at % 2 == 0 && !part.name().is_empty() =>
+                {
+                    continue;
+                }
                 (Token::Map, Shape::Map(..)) => ("", at % 2),
                 (Token::Struct | Token::Map, _) => (value.parts[at & !1].name(), at % 2),
                 (Token::Variant(name), _) => (name, 0),
@@ -187,7 +233,7 @@ fn fits(token: Token, shape: &Shape) -> bool {
         | (Token::Text(_) | Token::Bytes(_), Shape::Text)
         | (Token::None | Token::Some, Shape::Option(_))
         | (Token::Seq, Shape::Seq(_) | Shape::Tuple(_))
-        | (Token::Map, Shape::Map(..))
+        | (Token::Map, Shape::Map(..) | Shape::Struct(_))
         | (Token::Variant(_), Shape::Enum(_)) => true,
         _ => false,
     }

@@ -12,14 +12,14 @@ use super::value::Value;
 const MAX_SINGLES: usize = 8;
 
 /// The name of a field, or its position in a tuple.
-type Field<'a> = (&'a str, usize);
+pub(super) type Field<'a> = (&'a str, usize);
 
 /// Versions of an encoded value that lack marked fields. The first lacks all. A program may require
 /// a field that has a default in another, so the others lack only one, or all but one.
 pub(super) fn without_marked(bytes: &[u8]) -> impl Iterator<Item = Vec<u8>> {
     Value::parse(bytes).into_iter().flat_map(move |value| {
         let mut marked = BTreeSet::new();
-        collect(&value, &mut marked);
+        find_marked(&value, &mut marked);
         let all = (!marked.is_empty()).then_some((None, false));
         let singles = marked.into_iter().take(MAX_SINGLES);
         let singles = singles.flat_map(|it| [(Some(it), true), (Some(it), false)]);
@@ -42,10 +42,10 @@ fn marked_field<'a>(value: &Value<'a>, at: usize, part: &Value) -> Option<Field<
     is_marked.then(|| (value.parts[at & !1].name(), 0))
 }
 
-fn collect<'a>(value: &Value<'a>, marked: &mut BTreeSet<Field<'a>>) {
+pub(super) fn find_marked<'a>(value: &Value<'a>, marked: &mut BTreeSet<Field<'a>>) {
     for (at, part) in value.elements().enumerate() {
         marked.extend(marked_field(value, at, &part));
-        collect(&part, marked);
+        find_marked(&part, marked);
     }
 }
 

@@ -34,7 +34,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 pub(crate) use de::{decode, decode_leniently, decode_to_show, fits_first_decoder, read_back};
 pub(crate) use defaults::{Defaults, rewrite_defaults};
 pub(crate) use digest::digests_of_field;
-pub(crate) use doubts::{Doubt, doubts, other_type};
+pub(crate) use doubts::{Doubt, allow_any_list_length, doubts, other_type};
 pub(crate) use layout::{forms, is_equal};
 pub(crate) use schema::Schema;
 pub(crate) use ser::{Origins, encode, encode_compactly, encode_to_store, skips_fields};

@@ -11,6 +11,9 @@ use super::value::{Value, only_in_one};
 /// The name of the shape that lists the Rust types of the others.
 const TYPE_NAMES: &str = "#types";
 
+/// Takes the place of a Rust type for a struct that may require more fields than are known.
+pub(super) const MAY_REQUIRE_MORE: &str = "struct";
+
 /// The position of a [`Shape`] in its schema.
 pub(super) type Id = usize;
 
@@ -140,13 +143,13 @@ impl Schema {
             }
             match (self.shape(ours), other.shape(theirs)) {
                 (Shape::Option(one), Shape::Option(two)) | (Shape::Seq(one), Shape::Seq(two)) => {
-                    pairs.push((*one, *two, field))
+                    pairs.push((*one, *two, field));
                 }
                 (Shape::Map(key, one), Shape::Map(other_key, two)) => {
-                    pairs.extend([(*key, *other_key, field), (*one, *two, field)])
+                    pairs.extend([(*key, *other_key, field), (*one, *two, field)]);
                 }
                 (Shape::Tuple(one), Shape::Tuple(two)) => {
-                    pairs.extend(one.iter().zip(two).map(|(one, two)| (*one, *two, field)))
+                    pairs.extend(one.iter().zip(two).map(|(one, two)| (*one, *two, field)));
                 }
                 (Shape::Struct(one), Shape::Struct(two)) | (Shape::Enum(one), Shape::Enum(two)) => {
                     let parts = one.parts.iter();

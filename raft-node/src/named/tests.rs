@@ -349,3 +349,75 @@ fn only_a_decimal_zero_may_lose_its_sign() {
         assert_eq!(read.is_ok(), is_same, "{text}");
     }
 }
+
+#[test]
+fn origins_tell_apart_fields_of_the_same_name_and_the_entries_of_a_flattened_map() {
+    #[derive(Serialize, Deserialize)]
+    #[serde(tag = "kind")]
+    enum Before {
+        Gains {},
+        Has {
+            count: u8,
+        },
+        Open {
+            #[serde(flatten)]
+            rest: BTreeMap<String, bool>,
+        },
+    }
+    #[derive(Serialize, Deserialize)]
+    #[serde(tag = "kind")]
+    enum After {
+        Gains {
+            #[serde(default)]
+            count: u8,
+        },
+        Has {
+            count: u8,
+        },
+        Open {
+            #[serde(default)]
+            count: u8,
+            #[serde(flatten)]
+            rest: BTreeMap<String, bool>,
+        },
+    }
+    let mut state = vec![After::Gains { count: 0 }, After::Has { count: 7 }];
+    state.extend((0..70).map(|length| After::Open {
+        count: 0,
+        rest: (0..length).map(|it| (format!("{it}"), true)).collect(),
+    }));
+    let (written, schema) = (
+        encode_to_store(&state, Origins::Record).unwrap(),
+        Schema::of::<Vec<Before>>(),
+    );
+    let is_readable = |origins| {
+        let bytes =
+            rewrite_defaults::<Vec<After>>(&written.bytes, origins, &[&schema], Defaults::Mark, 0);
+        bytes.is_some_and(|it| decode::<Vec<Before>>(&it).is_ok())
+    };
+    assert!(is_readable(&written.origins) && !is_readable(&[]));
+}
+
+#[test]
+fn an_output_that_would_come_back_as_another_variant_is_not_remembered() {
+    #[derive(Serialize, Deserialize)]
+    #[serde(untagged)]
+    enum Output {
+        Text(String),
+        Letter(char),
+    }
+    assert!(encode_output(&Output::Text("a".to_owned())).is_some());
+    assert_eq!(encode_output(&Output::Letter('a')), None);
+}
+
+#[test]
+fn in_a_hidden_type_the_length_counts_only_for_a_tuple() {
+    fn forms<T: Serialize + serde::de::DeserializeOwned>(value: &T) -> Vec<u64> {
+        let bytes = encode(value).unwrap();
+        let mut found = doubts(&bytes, &Schema::default());
+        allow_any_list_length(&mut found, &reread::<T>(&bytes).unwrap());
+        found.iter().map(|it| it.form).collect()
+    }
+    assert_eq!(forms(&vec![1, 2]), forms(&vec![1, 2, 3]));
+    assert_ne!(forms(&(1, 2)), forms(&(1, 2, 3)));
+}

@@ -17,7 +17,7 @@ use serde::de::{self, DeserializeOwned, DeserializeSeed, Visitor};
 use super::Error;
 use super::format::hash;
 use super::origin::short_name;
-use super::schema::{Compound, Id, Schema, Shape};
+use super::schema::{Compound, Id, MAY_REQUIRE_MORE, Schema, Shape};
 
 type Name = &'static str;
 
@@ -93,6 +93,8 @@ struct Run<'r> {
     chosen: Cell<u64>,
     /// If set, the struct at the end of the path gets these fields, to see what it still misses.
     offer: Option<&'r [Name]>,
+    /// Whether the offered fields were enough.
+    is_satisfied: Cell<bool>,
 }
 
 impl Schema {
@@ -144,6 +146,7 @@ impl Tracer {
             types: Cell::default(),
             chosen: Cell::new(0),
             offer,
+            is_satisfied: Cell::new(false),
         };
         let error = (self.run)(Probe {
             run: &run,
@@ -203,7 +206,7 @@ impl Tracer {
                 Shape::Tuple((0..length).map(|at| self.part(at, label)).collect())
             }
             Request::Struct(name, fields) => Shape::Struct(Compound {
-                required: self.required(fields.len()),
+                required: self.required(id, fields.len()),
                 ..self.parts(if name.is_empty() { label } else { name }, fields)
             }),
             Request::Enum(name, variants) => Shape::Enum(self.parts(name, variants)),
@@ -242,13 +245,19 @@ impl Tracer {
     }
 
     /// The fields without a default, of the struct at the end of the path.
-    fn required(&self, fields: usize) -> Vec<String> {
+    fn required(&mut self, id: Id, fields: usize) -> Vec<String> {
         let mut required = Vec::new();
         while !self.is_layout
             && required.len() < fields
             && let Some(missing) = self.attempt(Some(&required)).1.and_then(|it| it.missing)
         {
             required.push(missing);
+        }
+        if !self.is_layout
+            && required.len() < fields
+            && !self.attempt(Some(&required)).0.is_satisfied.get()
+        {
+            self.type_names.push((MAY_REQUIRE_MORE.to_owned(), id));
         }
         required.into_iter().map(str::to_owned).collect()
     }
@@ -468,10 +477,9 @@ impl<'a> de::Deserializer<'a> for Probe<'_> {
             } else {
                 return Err(stop());
             };
-            return Err(to
-                .visit_map(with_fields(Probe { trust, ..self }, offer, None))
-                .err()
-                .unwrap_or_else(stop));
+            to.visit_map(with_fields(Probe { trust, ..self }, offer, None))?;
+            self.run.is_satisfied.set(true);
+            return Err(stop());
         }
         // The variants of an enum have no name here, and their visitors all have the same one.
         let identity = (!name.is_empty()).then_some((type_name::<V>(), name, fields));

@@ -2,17 +2,20 @@
 //!
 //! Rust cannot make types at run time. So a type is a list of layers, each of which is a derived
 //! type around the rest of the list. The oracle compares values as JSON.
+//!
+//! Each acknowledged command is also retried through the other program.
 
 use std::cell::RefCell;
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 use std::net::IpAddr;
 
 use proptest::prelude::*;
 use proptest::sample::{select, subsequence};
 use proptest::test_runner::{RngSeed, TestRunner};
+use raft_node::once::{Key, Keyed, Once};
 use raft_node::testing::{NodeFailed, SteppedCluster};
 use raft_node::{Error, Reason, StateMachine};
-use serde::{Deserialize, Deserializer, Serialize};
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use serde_json::{Value, json};
 
 use crate::types::Email;
@@ -96,6 +99,32 @@ struct Flat<T> {
     fields: T,
 }
 
+/// Collects unknown fields.
+#[derive(Serialize, Deserialize)]
+struct Open<T> {
+    #[serde(flatten)]
+    fields: T,
+    #[serde(flatten, serialize_with = "only_other")]
+    rest: HashMap<String, Value>,
+}
+
+/// JSON would not show that a field has ended up in the map.
+fn only_other<S: Serializer>(rest: &HashMap<String, Value>, to: S) -> Result<S::Ok, S::Error> {
+    let is_oracle = std::any::type_name::<S>().contains("serde_json");
+    assert!(!is_oracle || rest.keys().eq(["other"]), "{rest:?}");
+    rest.serialize(to)
+}
+
+#[derive(Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Closed {
+    inner: Any,
+}
+
+/// Shows its type to the schema, which otherwise sees only `Any`.
+#[derive(Serialize, Deserialize)]
+struct Visible<T>(T);
+
 /// Each line has a layer, its type, and its JSON from the inner value and a choice of two.
 macro_rules! layers {
     (|$inner:ident, $pick:ident| $($name:ident($type:ty) = $json:expr;)+) => {
@@ -131,10 +160,17 @@ layers! { |inner, pick|
     Long(i64) = json!(([7, -300][pick]));
     Single(f32) = json!(0.5);
     Double(f64) = json!(([1.5, 16_777_217.0][pick]));
-    Text(String) = json!((["a@b", "nobody"][pick]));
-    Email(Email) = json!("c@d");
+    Text(Visible<String>) = json!((["a@b", "nobody"][pick]));
+    Email(Visible<Email>) = json!("c@d");
     Address(IpAddr) = json!("10.0.0.1");
     Json(Value) = json!({"list": [pick, null, "x"]});
+    List(Vec<u8>) = json!(([[1, 2], [2, 1]][pick]));
+    Set(BTreeSet<u8>) = json!([1, 2]);
+    VisibleList(Visible<Vec<u8>>) = json!([]);
+    VisibleSet(Visible<BTreeSet<u8>>) = json!([]);
+    Closed(Closed) = json!({"inner": inner});
+    OpenPlain(Open<Plain>) = json!({"inner": inner, "other": pick});
+    OpenOptional(Open<Optional>) = json!({"inner": inner, "other": 0, "extra": EXTRA[pick]});
     Plain(Plain) = json!({"inner": inner});
     Optional(Optional) = json!({"inner": inner, "extra": EXTRA[pick]});
     Required(Required) = json!({"inner": inner, "extra": EXTRA[pick]});
@@ -158,6 +194,7 @@ const LEAVES: &[&[Layer]] = &[
     &[Layer::Email, Layer::Text],
     &[Layer::Address],
     &[Layer::Json],
+    &[Layer::List, Layer::List, Layer::Set],
 ];
 const WRAPPERS: &[&[Layer]] = &[
     &[Layer::Plain, Layer::Optional, Layer::Required],
@@ -167,6 +204,9 @@ const WRAPPERS: &[&[Layer]] = &[
     &[Layer::UntaggedPlain, Layer::UntaggedOptional],
     &[Layer::FlatPlain, Layer::FlatOptional],
     &[Layer::Map],
+    &[Layer::OpenPlain, Layer::OpenOptional],
+    &[Layer::Plain, Layer::FlatOptional],
+    &[Layer::Closed, Layer::Optional],
 ];
 
 #[derive(Serialize)]
@@ -220,33 +260,58 @@ fn meaning(value: &impl Serialize) -> Value {
 }
 
 struct Run {
-    cluster: SteppedCluster<Items<0>, Items<1>>,
+    cluster: SteppedCluster<Once<Items<0>>, Once<Items<1>>>,
     acknowledged: Vec<Value>,
 }
 
 impl Run {
-    /// Returns whether the command was applied. If not, it must have been refused.
-    fn propose(&mut self, node: u64, unusual: usize) -> Result<bool, NodeFailed> {
-        let cluster = &mut self.cluster;
-        let (request, value) = if cluster.machine(node).is_ok() {
-            (
-                cluster.propose(node, &item(unusual))?,
-                meaning(&item::<0>(unusual)),
-            )
-        } else {
-            (
-                cluster.propose_new(node, &item(unusual))?,
-                meaning(&item::<1>(unusual)),
-            )
+    fn new() -> Result<Self, NodeFailed> {
+        let (cluster, acknowledged) = (SteppedCluster::new(3)?, Vec::new());
+        Ok(Run {
+            cluster,
+            acknowledged,
+        })
+    }
+
+    fn value(&self, node: u64, unusual: usize) -> Value {
+        match self.cluster.machine(node) {
+            Ok(_) => meaning(&item::<0>(unusual)),
+            Err(_) => meaning(&item::<1>(unusual)),
+        }
+    }
+
+    /// Returns whether the command was acknowledged. If not, it must have been refused.
+    fn send(&mut self, node: u64, unusual: usize) -> Result<bool, NodeFailed> {
+        let (cluster, key) = (
+            &mut self.cluster,
+            Key::new(self.acknowledged.len().to_string()).ok(),
+        );
+        let request = match cluster.machine(node) {
+            Ok(_) => cluster.propose(node, &Keyed::new(item(unusual), key))?,
+            Err(_) => cluster.propose_new(node, &Keyed::new(item(unusual), key))?,
         };
         loop {
             cluster.run(1)?;
             match cluster.answer(request).or(cluster.new_answer(request)) {
                 None => {}
-                Some(Ok(())) => break,
+                Some(Ok(Ok(()))) => return Ok(true),
                 Some(Err(Error::NotDone(Reason::Incompatible { .. }))) => return Ok(false),
-                Some(Err(error)) => panic!("{value}: {error}"),
+                Some(other) => panic!("node {node}: {other:?}"),
             }
+        }
+    }
+
+    /// Sends a command, and retries it on another node if that node's program has the same value.
+    fn propose(&mut self, node: u64, unusual: usize) -> Result<bool, NodeFailed> {
+        if !self.send(node, unusual)? {
+            return Ok(false);
+        }
+        let (value, other) = (self.value(node, unusual), if node == 1 { 3 } else { 1 });
+        let is_running = self.cluster.cluster_version(other).is_ok();
+        // A default in only one program may change the command's checksum.
+        let is_comparable = TYPES.with_borrow(|it| !it.concat().contains(&Layer::Required));
+        if is_running && is_comparable && self.value(other, unusual) == value {
+            self.send(other, unusual)?;
         }
         self.acknowledged.push(value);
         Ok(true)
@@ -255,8 +320,12 @@ impl Run {
     fn compare(&mut self) -> Result<(), NodeFailed> {
         self.cluster.run(4)?;
         for node in 1..=3 {
-            let old = self.cluster.machine(node).map(meaning);
-            let state = old.or_else(|_| self.cluster.new_machine(node).map(meaning))?;
+            let old = self.cluster.machine(node).map(|it| meaning(it.machine()));
+            let state = old.or_else(|_| {
+                self.cluster
+                    .new_machine(node)
+                    .map(|it| meaning(it.machine()))
+            })?;
             assert_eq!(state, json!(self.acknowledged), "node {node}");
         }
         Ok(())
@@ -265,12 +334,21 @@ impl Run {
 
 const USUAL: usize = usize::MAX;
 
+fn hides_its_parts(layer: Layer) -> bool {
+    let name = format!("{layer:?}");
+    ["Tagged", "Untagged", "Flat", "Open", "Pair", "Triple"]
+        .iter()
+        .any(|it| name.starts_with(it))
+}
+
 fn upgrade_and_roll_back(is_safe: bool, picks: [usize; 8]) -> Result<(), NodeFailed> {
-    let mut run = Run {
-        cluster: SteppedCluster::new(3)?,
-        acknowledged: Vec::new(),
-    };
-    if picks[0] < 3 {
+    let mut run = Run::new()?;
+    // Earlier data has no Rust types: a set sorts a list, and a flattened map takes a deleted field.
+    let is_converted = TYPES.with_borrow(|[old, new]| {
+        picks[0] == 0 && new[0] == Layer::Set
+            || old.contains(&Layer::OpenOptional) && new.contains(&Layer::OpenPlain)
+    });
+    if picks[0] < 3 && !is_converted {
         assert!(run.propose(1, picks[0])?);
     }
     for (node, picks) in [3, 2].into_iter().zip(picks[1..].chunks(3)) {
@@ -285,6 +363,16 @@ fn upgrade_and_roll_back(is_safe: bool, picks: [usize; 8]) -> Result<(), NodeFai
         assert!(run.propose(node, USUAL)? || !is_safe);
         run.propose(node, picks[1])?;
         run.propose(node, picks[2])?;
+    }
+    // The schema of a member that is down shows nothing of what serde buffers.
+    if TYPES.with_borrow(|[old, new]| old[0] == new[0] || !old.iter().copied().any(hides_its_parts))
+    {
+        run.cluster.kill(1)?;
+        run.cluster.run(30)?;
+        run.propose(2, 0)?;
+        run.propose(3, picks[7])?;
+        run.cluster.restart(1)?;
+        run.cluster.run(10)?;
     }
     run.compare()?;
     if picks[7] < 3 {
@@ -303,9 +391,9 @@ fn each_command_is_refused_or_reaches_all_nodes_unchanged() {
     let is_exhaustive = std::env::var("CI_ALL").is_ok_and(|it| it == "1");
     let config = ProptestConfig {
         cases: if is_exhaustive { 1000 } else { 80 },
-
         rng_seed: RngSeed::Fixed(1),
         failure_persistence: None,
+        max_shrink_iters: 50,
         ..ProptestConfig::default()
     };
     let families = (select(LEAVES), subsequence(WRAPPERS, 0..=3).prop_shuffle());
@@ -332,18 +420,21 @@ fn each_command_is_refused_or_reaches_all_nodes_unchanged() {
     let result = TestRunner::new(config).run(&cases, |((leaf, wrappers), members, picks)| {
         let (mut types, mut is_safe) = ([Vec::new(), Vec::new()], true);
         let families = [vec![leaf], wrappers].concat();
-        for (at, (family, (old, new))) in families.iter().zip(members).enumerate() {
-            let (old, mut new) = (old % family.len(), new % family.len());
-            // The length of a tuple cannot change where serde buffers it.
-            let buffers = [Layer::TaggedOne, Layer::UntaggedPlain, Layer::FlatPlain];
-            if family[0] == Layer::Pair && families[at..].iter().any(|it| buffers.contains(&it[0]))
-            {
-                new = old;
-            }
+        for (family, (old, new)) in families.iter().zip(members) {
+            let (old, new) = (old % family.len(), new % family.len());
             is_safe &= old == new || (old, new) == (0, 1);
             types[0].push(family[old]);
             types[1].push(family[new]);
         }
+        // Serde reads only the human-readable form of an address that has moved under `flatten`.
+        let flattened = types
+            .each_ref()
+            .map(|it| it.iter().filter(|it| hides_its_parts(**it)).count());
+        prop_assume!(leaf[0] != Layer::Address || flattened[0] == flattened[1]);
+        // A type in itself has its defaults marked at all inner levels or at none.
+        let has_optional =
+            |it: &Layer| *it == Layer::TaggedTwo || format!("{it:?}").ends_with("Optional");
+        prop_assume!(types[1].iter().filter(|it| has_optional(it)).count() < 3);
         TYPES.set(types);
         Ok(upgrade_and_roll_back(is_safe, picks)?)
     });
@@ -362,10 +453,7 @@ fn a_member_that_is_down_gets_only_what_its_schema_or_the_log_vouches_for() -> R
         (Layer::TaggedOne, Layer::TaggedTwo, true),
     ] {
         TYPES.set([vec![Layer::Byte, old], vec![Layer::Byte, new]]);
-        let mut run = Run {
-            cluster: SteppedCluster::new(3)?,
-            acknowledged: Vec::new(),
-        };
+        let mut run = Run::new()?;
         for node in [1, 2] {
             run.cluster.upgrade(node)?;
             run.cluster.run(50)?;
@@ -381,4 +469,75 @@ fn a_member_that_is_down_gets_only_what_its_schema_or_the_log_vouches_for() -> R
         }
     }
     Ok(())
+}
+
+/// The generator reaches each of these pairs, but not always in a short run.
+#[test]
+fn changes_that_the_bytes_do_not_show_are_safe_or_refused() {
+    use Layer::{
+        Byte, Closed, FlatOptional, FlatPlain, List, OpenOptional, OpenPlain, Optional, Pair,
+        Plain, Set, TaggedOne, Text, Triple, UntaggedPlain,
+    };
+    let pairs = [
+        (vec![Byte, OpenPlain], vec![Byte, OpenOptional], true),
+        (vec![Byte, Plain], vec![Byte, FlatOptional], true),
+        (
+            vec![Byte, Pair, TaggedOne],
+            vec![Byte, Triple, TaggedOne],
+            true,
+        ),
+        (
+            vec![Byte, Pair, FlatPlain],
+            vec![Byte, Triple, FlatPlain],
+            true,
+        ),
+        (
+            vec![Byte, Closed, UntaggedPlain],
+            vec![Byte, Optional, UntaggedPlain],
+            true,
+        ),
+        (vec![Set, TaggedOne], vec![List, TaggedOne], false),
+        (vec![Byte, Optional], vec![Byte, FlatOptional], true),
+        (
+            vec![Byte, Layer::One, Plain],
+            vec![Byte, Layer::Two, FlatOptional],
+            true,
+        ),
+        (vec![Byte, Layer::Required], vec![Byte, Plain], false),
+        (vec![Set], vec![List], false),
+        (vec![Layer::Email], vec![Text], true),
+    ];
+    let failed = pairs.iter().filter(|(old, new, is_safe)| {
+        TYPES.set([old.clone(), new.clone()]);
+        std::panic::catch_unwind(|| {
+            upgrade_and_roll_back(
+                *is_safe,
+                [if *is_safe { 0 } else { 3 }, 0, 0, 1, 1, 0, 1, 1],
+            )
+            .unwrap();
+        })
+        .is_err()
+    });
+    let failed: Vec<_> = failed.collect();
+    assert!(failed.is_empty(), "{failed:?}");
+}
+
+#[test]
+fn a_list_in_the_state_that_becomes_a_set_blocks_commands_until_the_rollback()
+-> Result<(), NodeFailed> {
+    TYPES.set([Layer::VisibleList, Layer::VisibleSet].map(|it| vec![it, Layer::Plain]));
+    let mut run = Run::new()?;
+    run.cluster.upgrade(3)?;
+    run.cluster.run(10)?;
+    let request = run.cluster.propose(1, &Keyed::new(item(0), None))?;
+    run.cluster.run(10)?;
+    let answer = format!("{:?}", run.cluster.answer(request));
+    assert!(
+        answer.contains("in the state, `inner` is a set"),
+        "{answer}"
+    );
+    run.cluster.roll_back(3)?;
+    run.cluster.run(10)?;
+    assert!(run.propose(1, 0)?);
+    run.compare()
 }
