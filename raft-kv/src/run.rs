@@ -6,6 +6,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use raft_kv_gossip::Gossip;
+use raft_kv_server::formats::RESERVATIONS_SINCE_VERSION;
 use raft_kv_server::grpc::auth::CertificateName;
 use raft_kv_server::member::membership::updated_addresses;
 use raft_kv_server::metrics::{Scrape, catalog};
@@ -176,6 +177,9 @@ async fn start(plan: Plan) -> Result<(Server, Option<Gossip>, String), RunError>
     let urls = startup.settings.client_urls.join(",");
     let starting = startup.start(|node| {
         let mut node = node.max_cluster_version(plan.max_cluster_version);
+        if plan.max_cluster_version < RESERVATIONS_SINCE_VERSION {
+            node = node.begin_with_one_voter();
+        }
         if plan.join.is_none() {
             node = node.join_automatically();
         }

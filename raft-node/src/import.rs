@@ -19,6 +19,7 @@ use crate::codec;
 use crate::disk::{self, Directory};
 use crate::machine::Machine;
 use crate::replica::{Envelope, Member, Replica};
+use crate::store::charter::Ballots;
 use crate::store::{
     PeerFile, PeerStore, SnapshotFiles, SnapshotStore, Stable, StableFile, StableStore, StoreError,
     WriteSnapshot,
@@ -144,6 +145,7 @@ pub fn remove<D: Directory>(directory: &D) -> Result<(), StoreError> {
     Wal::remove(directory)?;
     PeerFile::new(directory.clone()).remove()?;
     PeerFile::initial_members(directory.clone()).remove()?;
+    Ballots::remove(directory)?;
     // Remove the file `vote` last, in case the removal is interrupted: a node that has this file
     // but no log refuses to start.
     StableFile::remove(directory)

@@ -201,6 +201,57 @@ async fn the_last_initial_member_completes_a_majority_with_either_of_the_others(
     }
 }
 
+/// Starts two of three members, and kills the first one that writes `file`.
+async fn lose_the_first_to_write(file: &str, is_wiped: bool, options: &str) {
+    eprintln!("killed at {file}; wiped: {is_wiped}; options: {options}");
+    let sandbox = Sandbox::new();
+    let mut members = sandbox.listed(options);
+    members[..2].iter_mut().for_each(Member::spawn);
+    let paths = ["a", "b"].map(|name| sandbox.path(&format!("{name}.etcd/{file}")));
+    let start = std::time::Instant::now();
+    let lost = loop {
+        if let Some(lost) = paths.iter().position(|path| path.exists()) {
+            break lost;
+        }
+        assert!(start.elapsed().as_secs() < 90, "nobody writes {file}");
+        tokio::time::sleep(std::time::Duration::from_millis(1)).await;
+    };
+    members[lost].kill();
+    members[2].start().await;
+    members[2].put("color", "blue").await;
+    // The missing founder must not hold the cluster at version 1.
+    let version = if options.is_empty() {
+        raft_kv_server::formats::CLUSTER_VERSION
+    } else {
+        3
+    };
+    crate::versions::reaches(&members[2], version.into()).await;
+    if is_wiped {
+        wipe(&sandbox, NAMES[lost]);
+    }
+    members[lost].spawn();
+    assert_one_cluster(&members, 1).await;
+}
+
+#[tokio::test]
+async fn the_other_members_finish_what_a_killed_founder_has_begun() {
+    lose_the_first_to_write("initial-members.txt", false, "--max-cluster-version 3").await;
+    if std::env::var("CI_ALL").is_ok_and(|it| it == "1") {
+        for file in [
+            "vote",
+            "charter",
+            "initial-members.txt",
+            "peers.txt",
+            "store.redb",
+        ] {
+            tokio::join!(
+                lose_the_first_to_write(file, false, ""),
+                lose_the_first_to_write(file, true, ""),
+            );
+        }
+    }
+}
+
 #[tokio::test]
 async fn a_member_of_a_new_cluster_does_not_join_another_one() {
     let sandbox = Sandbox::new();

@@ -4,7 +4,7 @@ use raft_kv_server::formats::CLUSTER_VERSION;
 
 use crate::support::{Member, PROGRAM, Sandbox, start_all, until};
 
-async fn reaches(member: &Member, version: f64) {
+pub(crate) async fn reaches(member: &Member, version: f64) {
     until(&format!("cluster version {version}"), async || {
         (member.metric("raft_kv_cluster_version").await == Some(version)).then_some(())
     })

@@ -6,8 +6,8 @@
 //!
 //! Every initial member has a *seat*: it is a voter from the first entries of the log on, and its id
 //! is reserved for its address. A node takes a vacant seat without a quorum, because it may be the
-//! one that completes the quorum. A seat stops being vacant as soon as any member has heard from its
-//! node, because a successor would have forgotten that node's votes.
+//! one that completes the quorum. A seat is not vacant if the [`Charter`] names its holder, or if
+//! any member has heard from its node, because a successor would have forgotten that node's votes.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -19,10 +19,11 @@ use raft_kernel::{Index, NodeId};
 use super::membership::SharedState;
 use crate::disk::RealDirectory;
 use crate::replica::{Admission, Member};
+use crate::store::charter::Charter;
 use crate::store::{PeerFile, PeerStore, StoreError};
 use crate::transport::View;
 
-/// The id of the founder of a cluster with seats.
+/// The id of the node that has drafted the [`Charter`].
 pub(super) const FOUNDER: NodeId = 1;
 
 /// The addresses of the initial members. Empty if the cluster began with a single voter, or if this
@@ -80,6 +81,7 @@ pub(super) struct Policy {
     pub(super) token: Option<u32>,
     pub(super) listed: Vec<String>,
     pub(super) seats: Seats,
+    pub(super) charter: Option<Charter>,
     pub(super) removed: Option<Arc<Removed>>,
     /// The commit index when the node started.
     pub(super) replay_to: Index,
@@ -135,6 +137,10 @@ pub(super) struct Findings {
     pub(super) is_incomplete: bool,
     /// The addresses that lead to the new node.
     pub(super) own: Vec<String>,
+    /// The incarnation of the new node.
+    pub(super) incarnation: u64,
+    /// The charter of the cluster, if a member has one.
+    pub(super) charter: Option<Charter>,
     /// Whether a member runs an older release, which has no view.
     pub(super) has_older_member: bool,
 }
@@ -202,8 +208,15 @@ impl Findings {
         if !listed.is_empty() && token.is_some_and(is_other) {
             return Verdict::StayOut("its cluster has another token");
         }
+        let charter = self.charter.as_ref();
+        if let Some(seat) = charter.and_then(|it| it.seat_of(self.incarnation))
+            && view.roster.contains_key(&seat)
+        {
+            return Verdict::TakeSeat(seat);
+        }
         let is_vacant = |seat: &&NodeId| {
             view.roster.get(seat).is_some_and(is_own)
+                && charter.is_none_or(|it| !it.holders.contains_key(seat))
                 && !self.known().any(|(id, it)| id == *seat || is_own(it))
         };
         match view.open_seats.iter().find(is_vacant) {

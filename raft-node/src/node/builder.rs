@@ -52,6 +52,7 @@ pub struct Builder<M, T = Tcp, S = Files> {
     /// The checksum of the cluster token.
     pub(super) token: Option<u32>,
     joins_automatically: bool,
+    allows_seats: bool,
     pub(super) removed: AssertUnwindSafe<Option<Arc<Removed>>>,
     pub(super) replace: Option<NodeId>,
     pub(super) asks_for_vote: bool,
@@ -80,6 +81,7 @@ impl<M: Machine> Builder<M> {
             peers: Vec::new(),
             token: None,
             joins_automatically: false,
+            allows_seats: true,
             removed: AssertUnwindSafe(None),
             replace: None,
             asks_for_vote: true,
@@ -138,6 +140,7 @@ impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
             peers: self.peers,
             token: self.token,
             joins_automatically: self.joins_automatically,
+            allows_seats: self.allows_seats,
             removed: self.removed,
             replace: self.replace,
             asks_for_vote: self.asks_for_vote,
@@ -181,15 +184,15 @@ impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
 
     /// Adds the address of an initial member. Give every node the same list, with or without its own
     /// address, and leave the [`id`](Builder::id) to the cluster. Once any majority of the listed
-    /// nodes has started, they agree on one node that creates the cluster, and the others join it,
-    /// also those that start later. If some are missing, the majority first waits 30 ticks for them.
+    /// nodes has started, they create the cluster together, and the others join it when they
+    /// start. If some are missing, the majority first waits 30 ticks for them.
     /// It is also fine to give the list to one node only, and let the others [`join`](Builder::join)
     /// that node.
     ///
-    /// All listed nodes are voters from the start, so any majority of them can work. But if one of
-    /// the first nodes has an `id`, [stays a learner](Builder::stay_learner),
-    /// [holds the version back](Builder::max_cluster_version) or runs an older release, each node
-    /// becomes a voter only when it joins.
+    /// All listed nodes are voters from the start, so any majority of them can work, whichever nodes
+    /// are lost at whichever step. But if one of the first nodes has an `id`,
+    /// [stays a learner](Builder::stay_learner) or runs an older release, the cluster
+    /// [begins with one voter](Builder::begin_with_one_voter).
     ///
     /// A new node refuses to start in two cases, unless `join` was called too. If the cluster
     /// already has a member at its address, the node has probably lost its directory. If the cluster
@@ -198,6 +201,15 @@ impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
     /// For a node that is already a member, the address is a [`peer`](Builder::peer).
     pub fn bootstrap_with(mut self, address: impl Into<String>) -> Self {
         self.bootstrap_with.push(address.into());
+        self
+    }
+
+    /// Makes a cluster that this node helps to create begin with one voter, whom the other
+    /// [initial members](Builder::bootstrap_with) then join. Use this only if you may roll back to a
+    /// release of this crate without [`Node::reserve`](crate::Node::reserve): the cluster depends on
+    /// its first members until three have joined.
+    pub fn begin_with_one_voter(mut self) -> Self {
+        self.allows_seats = false;
         self
     }
 
@@ -242,11 +254,9 @@ impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
     }
 
     pub(super) fn preferences(&self) -> Preferences {
-        // The node may be rolled back to a release that cannot read reserved ids.
-        let is_held_back = self.versions.wanted < self.versions.newest;
         Preferences {
             token: self.token,
-            takes_seat: self.id.is_none() && self.asks_for_vote && !is_held_back,
+            takes_seat: self.id.is_none() && self.asks_for_vote && self.allows_seats,
         }
     }
 

@@ -443,10 +443,16 @@ where
         let _ = self.to_store.send(ToStore::Peers(addresses));
     }
 
+    /// Whether this node has applied the entries that create the seats, and no others.
+    fn is_cluster_new(&self) -> bool {
+        let shared = self.shared.borrow();
+        self.core.applied_to() == shared.highest_id && shared.is_open_seat(shared.highest_id)
+    }
+
     /// Distributes work until the engine has no more.
     fn work(&mut self) -> Result<(), End> {
         self.core.set_clock(SystemTime::now);
-        if let Some(version) = self.links.agreed_version() {
+        if let Some(version) = self.links.agreed_version(|| self.is_cluster_new()) {
             self.core.raise_version(version)?;
         }
         while let Some(work) = self.core.work()? {

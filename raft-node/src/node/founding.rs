@@ -1,6 +1,9 @@
-//! Chooses the one node that founds a cluster.
+//! What a node without a cluster has agreed to.
 //!
-//! The rule: a node founds a cluster only with the consent of a majority of the initial members,
+//! Normally, that is a [charter](super::charter). Older releases instead consent to one node, which
+//! founds the cluster as its only voter. A node never agrees to both at once.
+//!
+//! The rule: a node founds a cluster alone only with the consent of a majority of the initial members,
 //! collected within one attempt. A node gives its consent to one founder at a time, and stores it
 //! before it answers. It takes the consent back only after it has seen that founder between two
 //! attempts and without a cluster. Any two majorities share a node, so only one attempt succeeds.
@@ -12,11 +15,22 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use tokio::sync::{mpsc, watch};
 use tokio::task::JoinSet;
+use tokio::time::Instant;
 
-use super::start::{StartError, failed};
+use super::charter::respond;
+use super::start::{StartError, failed, unusable};
+use crate::disk::RealDirectory;
 use crate::replica::Member;
+use crate::store::charter::{Ballots, CHOSEN, Charter};
 use crate::store::{Identity, Stable, StableStore};
-use crate::transport::{ConsentRequest, Hello, Peer, Phase, Survey, Transport, ask_for_consent};
+use crate::transport::{
+    FoundingRequest, Hello, Peer, Phase, Proposal, Question, Reply, Survey, Transport,
+    ask_for_consent,
+};
+
+/// The vote of a node that has accepted a charter. It keeps the node from consenting to a founder,
+/// even after a rollback to a release that knows no charters.
+const FOR_CHARTER: u64 = u64::MAX;
 
 /// The durable state of a node that belongs to no cluster yet. Such a node has no use for
 /// [`Stable::vote`], so that field holds the [`fingerprint`] of the founder that has its consent.
@@ -28,6 +42,10 @@ pub(super) struct Consent<'a, S> {
 struct State<'a, S> {
     store: &'a mut S,
     saved: Stable,
+    directory: RealDirectory,
+    ballots: Ballots,
+    /// When another node last changed the ballots.
+    approached_at: Option<Instant>,
     /// How often consent was given since the process started.
     grants: u64,
     /// The nodes that answered the last survey.
@@ -38,6 +56,17 @@ impl<S: StableStore> State<'_, S> {
     fn save(&mut self, stable: Stable) -> Result<(), StartError> {
         self.store.save(&stable).map_err(failed)?;
         self.saved = stable;
+        Ok(())
+    }
+
+    fn set_ballots(&mut self, ballots: Ballots) -> Result<(), StartError> {
+        if ballots.accepted.is_some() && self.saved.vote != Some(FOR_CHARTER) {
+            self.set_vote(Some(FOR_CHARTER))?;
+        }
+        if ballots != self.ballots {
+            ballots.save(&self.directory).map_err(unusable)?;
+            self.ballots = ballots;
+        }
         Ok(())
     }
 
@@ -62,7 +91,7 @@ fn is_founder(vote: u64, member: &Member) -> bool {
 impl<'a, S: StableStore> Consent<'a, S> {
     /// Writes `saved`, whose cluster is 0, to the store.
     pub(super) fn new(
-        store: &'a mut S,
+        (store, directory): (&'a mut S, RealDirectory),
         saved: Stable,
         phase: &'a watch::Sender<Phase>,
     ) -> Result<Self, StartError> {
@@ -70,6 +99,9 @@ impl<'a, S: StableStore> Consent<'a, S> {
         let state = Mutex::new(State {
             store,
             saved,
+            ballots: Ballots::load(&directory).map_err(unusable)?,
+            directory,
+            approached_at: None,
             grants: 0,
             seen: Vec::new(),
         });
@@ -80,22 +112,26 @@ impl<'a, S: StableStore> Consent<'a, S> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Answers requests for consent. A node with `listed` initial members agrees only to one of
+    /// Answers other new nodes. A node with `listed` initial members agrees only to one of
     /// them. Returns only if the store fails.
     pub(super) async fn answer(
         &self,
-        mut requests: mpsc::Receiver<ConsentRequest>,
+        mut requests: mpsc::Receiver<FoundingRequest>,
         listed: &[String],
     ) -> StartError {
-        while let Some((founder, answer)) = requests.recv().await {
+        while let Some((founder, question, answer)) = requests.recv().await {
             let is_listed =
                 listed.contains(&founder.address) || self.state().seen.contains(&founder);
-            if !listed.is_empty() && !is_listed {
-                _ = answer.send(false);
-                continue;
-            }
-            match self.grant(&founder) {
-                Ok(agrees) => _ = answer.send(agrees),
+            let is_stranger = !listed.is_empty() && !is_listed;
+            let reply = match question {
+                Question::Consent if is_stranger => Ok(Reply::Consent(false)),
+                Question::Consent => self.grant(&founder).map(Reply::Consent),
+                Question::Charter(_) if is_stranger => Ok(Reply::Ballots(None)),
+                Question::Charter(proposal) => self.consider_from_peer(proposal),
+                _ => continue,
+            };
+            match reply {
+                Ok(reply) => _ = answer.send(reply),
                 Err(error) => return error,
             }
         }
@@ -118,7 +154,39 @@ impl<'a, S: StableStore> Consent<'a, S> {
         Ok(true)
     }
 
-    /// Whether another node has this node's consent.
+    /// Handles a proposal, and returns the ballots once they are durable.
+    pub(super) fn consider(&self, proposal: Proposal) -> Result<Ballots, StartError> {
+        let mut state = self.state();
+        let is_free = state.saved.vote.is_none_or(|vote| vote == FOR_CHARTER);
+        if is_free && *self.phase.borrow() == Phase::New {
+            let ballots = respond(state.ballots.clone(), proposal);
+            state.set_ballots(ballots)?;
+        }
+        Ok(state.ballots.clone())
+    }
+
+    fn consider_from_peer(&self, proposal: Proposal) -> Result<Reply, StartError> {
+        let before = self.state().ballots.clone();
+        let ballots = self.consider(proposal)?;
+        if ballots != before {
+            self.state().approached_at = Some(Instant::now());
+        }
+        Ok(Reply::Ballots(Some(ballots)))
+    }
+
+    /// When this node last agreed to a proposal of another one.
+    pub(super) fn approached_at(&self) -> Option<Instant> {
+        self.state().approached_at
+    }
+
+    /// Stores the charter that was chosen.
+    pub(super) fn learn(&self, charter: Charter) -> Result<(), StartError> {
+        let mut state = self.state();
+        let (promised, accepted) = (state.ballots.promised, Some((CHOSEN, charter)));
+        state.set_ballots(Ballots { promised, accepted })
+    }
+
+    /// Whether another node, or a charter, has this node's consent.
     pub(super) fn is_given(&self) -> bool {
         self.state().saved.vote.is_some()
     }
@@ -208,6 +276,7 @@ impl<'a, S: StableStore> Consent<'a, S> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::node::charter::draft;
     use crate::store::StableFile;
     use crate::testing::{Fate, SimulatedDirectory};
 
@@ -216,6 +285,14 @@ mod tests {
             address: address.to_owned(),
             incarnation,
         }
+    }
+
+    fn temporary() -> tempfile::TempDir {
+        tempfile::tempdir().expect("a temporary directory")
+    }
+
+    fn real(files: &tempfile::TempDir) -> RealDirectory {
+        RealDirectory::existing(files.path())
     }
 
     const NEW: Stable = Stable {
@@ -242,24 +319,51 @@ mod tests {
 
     #[test]
     fn consent_survives_a_power_failure() {
+        let files = temporary();
         let (directory, phase) = (SimulatedDirectory::new(), watch::Sender::new(Phase::New));
         let mut store = StableFile::open(directory.clone()).expect("no file is needed");
-        let consent = Consent::new(&mut store, NEW, &phase).expect("the disk works");
+        let consent =
+            Consent::new((&mut store, real(&files)), NEW, &phase).expect("the disk works");
         assert_eq!(consent.grant(&member("a:1", 1)), Ok(true));
 
         let mut store = StableFile::open(directory.after_crash(Fate::Lost)).expect("no damage");
         let saved = store.load().expect("no damage").expect("the file exists");
-        let consent = Consent::new(&mut store, saved, &phase).expect("the disk works");
+        let consent =
+            Consent::new((&mut store, real(&files)), saved, &phase).expect("the disk works");
         assert_eq!(consent.grant(&member("b:1", 2)), Ok(false));
         assert_eq!(consent.grant(&member("a:1", 3)), Ok(true), "wiped");
         assert_eq!(consent.grant(&member("c:1", 3)), Ok(true), "moved");
     }
 
+    #[test]
+    fn a_node_agrees_to_a_charter_or_to_a_lone_founder_but_not_to_both() {
+        let (a, b) = (member("a:1", 1), member("b:1", 2));
+        let charter = draft(&a, &seen(&b, false), &[]).expect("the addresses are valid");
+        for is_charter_first in [true, false] {
+            let (files, phase) = (temporary(), watch::Sender::new(Phase::New));
+            let mut store = StableFile::open(SimulatedDirectory::new()).expect("no file is needed");
+            let consent =
+                Consent::new((&mut store, real(&files)), NEW, &phase).expect("the disk works");
+            assert!(consent.consider(Proposal::Prepare((1, 1))).is_ok());
+            if !is_charter_first {
+                assert_eq!(consent.grant(&b), Ok(true));
+            }
+            let ballots = consent.consider(Proposal::Accept((1, 1), charter.clone()));
+            assert_eq!(
+                ballots.map(|it| it.accepted.is_some()),
+                Ok(is_charter_first)
+            );
+            assert_eq!(consent.grant(&b), Ok(!is_charter_first));
+        }
+    }
+
     #[tokio::test]
     async fn consent_is_taken_back_only_if_it_can_no_longer_be_used() {
+        let files = temporary();
         let phase = watch::Sender::new(Phase::New);
         let mut store = StableFile::open(SimulatedDirectory::new()).expect("no file is needed");
-        let consent = Consent::new(&mut store, NEW, &phase).expect("the disk works");
+        let consent =
+            Consent::new((&mut store, real(&files)), NEW, &phase).expect("the disk works");
         let (a, b) = (member("a:1", 1), member("b:1", 2));
         assert_eq!(consent.grant(&a), Ok(true));
         for survey in [seen(&a, true), seen(&b, false)] {

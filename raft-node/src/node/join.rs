@@ -11,15 +11,19 @@ use tracing::subscriber::NoSubscriber;
 
 use super::admission::{FOUNDER, Findings, Seats, Verdict, save_seats, tokens_match};
 use super::builder::Builder;
+use super::charter::{draft, is_valid, latest, propose};
 use super::founding::Consent;
 use super::start::{StartError, StartErrorKind, failed, random, unusable};
+use crate::core::ELECTION_TICKS;
+use crate::disk::RealDirectory;
 use crate::machine::Machine;
 use crate::replica::{Member, is_address};
+use crate::store::charter::{Ballots, Charter};
 use crate::store::open::Stores;
 use crate::store::{Identity, Stable};
 use crate::transport::{
-    ConsentRequest, Hello, JoinAnswer, JoinRequest, NoConnection, Peer, Phase, Question, Reply,
-    Survey, Transport, ask, ask_about_admission, survey,
+    FoundingRequest, Hello, JoinAnswer, JoinRequest, NoConnection, Peer, Phase, Proposal, Question,
+    Reply, Survey, Transport, ask, ask_if_supported, survey,
 };
 
 /// The shortest and the longest pause before asking the other nodes again, in milliseconds.
@@ -36,6 +40,8 @@ const SILENCE: Duration = Duration::from_secs(5);
 /// The maximum number of addresses that a new node probes because a member has named them.
 const MAX_UNLISTED: usize = 64;
 
+static READ_CHARTER: Question = Question::Charter(Proposal::Read);
+
 /// The addresses of the members of a cluster.
 type Contacts = Vec<(NodeId, String)>;
 
@@ -45,14 +51,30 @@ struct Place {
     id: NodeId,
     contacts: Contacts,
     seats: Seats,
+    charter: Option<Charter>,
+}
+
+/// The peers with which a new node could found a cluster.
+#[derive(Default)]
+struct Attendance {
+    /// The peers that can consent to a founder.
+    voters: Vec<String>,
+    /// Those of them that can also choose a charter.
+    acceptors: Vec<String>,
+    /// The ballots of the acceptors that list this node.
+    ballots: Vec<Ballots>,
+    /// The number of nodes of version 1 that wait for this node.
+    followers: usize,
+    /// The peers that are not running, or are meant for another cluster.
+    silent: Vec<String>,
 }
 
 /// What a new node remembers from one round of questions to the next.
 #[derive(Default)]
 struct Progress {
-    /// Whether a peer has belonged to a cluster. Founding is then out of the question, even if that
-    /// peer stops answering.
-    has_seen_cluster: bool,
+    /// The cluster to which a peer has belonged. Founding another one is then out of the question,
+    /// even if that peer stops answering.
+    seen_cluster: Option<u64>,
     /// Since when a majority of the initial members has been waiting.
     has_majority_since: Option<Instant>,
     /// When this node first had to wait for the view of a member.
@@ -106,7 +128,7 @@ impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
         &self,
         (stable, begun): (&mut S::Stable, Option<Stable>),
         member: &Member,
-        (phase, requests): (&watch::Sender<Phase>, mpsc::Receiver<ConsentRequest>),
+        (phase, requests): (&watch::Sender<Phase>, mpsc::Receiver<FoundingRequest>),
     ) -> Result<(Stable, Contacts), StartError> {
         let was_joining = begun.is_some_and(|begun| begun.identity.node == 0);
         let vote = begun.and_then(|begun| begun.vote);
@@ -131,7 +153,12 @@ impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
             term: 0,
             vote,
         };
-        let consent = Consent::new(stable, saved, phase)?;
+        let directory = RealDirectory::existing(&self.directory);
+        if begun.is_none() {
+            // Older releases leave this file behind when they remove a node.
+            Ballots::remove(&directory).map_err(unusable)?;
+        }
+        let consent = Consent::new((stable, directory), saved, phase)?;
         let mut progress = Progress::default();
         let finding = self.find_cluster(&consent, member, &mut progress);
         let found = tokio::select! {
@@ -143,6 +170,9 @@ impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
             let why = format!("no cluster has accepted this node within {time:?}: {why}");
             StartError::new(StartErrorKind::TimedOut, why)
         })??;
+        if let Some(charter) = place.charter {
+            consent.learn(charter)?;
+        }
         save_seats(&self.directory, &place.seats).map_err(unusable)?;
         let identity = Identity {
             cluster: place.cluster,
@@ -167,10 +197,12 @@ impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
             let asking = survey(&self.transport, &addresses, &hello, |_| false);
             let found = consent.review(asking).await?;
             let cluster = running_cluster(&found)?;
-            let is_member = |peer: &Peer| matches!(peer, Peer::Member { .. });
-            let has_cluster = found.peers.values().any(is_member);
-            if has_cluster
-                && !std::mem::replace(&mut progress.has_seen_cluster, true)
+            let seen = found.peers.values().find_map(|peer| match peer {
+                Peer::Member { cluster, .. } => Some(*cluster),
+                _ => None,
+            });
+            if let Some(seen) = seen
+                && progress.seen_cluster.replace(seen).is_none()
                 && cluster.is_none()
             {
                 tracing::info!("waiting for a member of the cluster to finish its start");
@@ -182,20 +214,14 @@ impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
             {
                 return Ok(place);
             }
-            if !has_cluster {
+            if seen.is_none() {
                 check_refusals(&found)?;
-                if !may_found || progress.has_seen_cluster {
+                if !may_found {
                     report_waiting(&found, progress);
-                } else if let Some(seats) =
-                    self.try_to_found(&found, consent, member, progress).await
+                } else if let Some(place) =
+                    self.try_to_found(&found, consent, member, progress).await?
                 {
-                    return Ok(Place {
-                        // `Identity::is_founder` relies on this.
-                        cluster: member.incarnation,
-                        id: self.id.unwrap_or(FOUNDER),
-                        contacts: Vec::new(),
-                        seats,
-                    });
+                    return Ok(place);
                 }
             }
             if began.elapsed() >= SILENCE {
@@ -208,89 +234,173 @@ impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
         }
     }
 
-    /// Makes one attempt to get the consent of a majority. `found` contains no member of a cluster.
-    /// Returns the seats of the new cluster if this node must found it.
+    /// Makes one attempt to found a cluster. `found` contains no member of one.
     async fn try_to_found(
         &self,
         found: &Survey,
         consent: &Consent<'_, S::Stable>,
         member: &Member,
         progress: &mut Progress,
-    ) -> Option<Seats> {
+    ) -> Result<Option<Place>, StartError> {
+        let hello = Hello::without_cluster(member, self.versions);
+        let Some(mut present) = self.take_attendance(found, &hello, progress).await else {
+            return Ok(None);
+        };
+        present.ballots.push(consent.consider(Proposal::Read)?);
+        let accepted = latest(&present.ballots).filter(|it| is_valid(it));
+        if progress.seen_cluster.is_some() && progress.seen_cluster != accepted.map(|it| it.cluster)
+        {
+            report_waiting(found, progress);
+            return Ok(None);
+        }
+        let needed = (found.size / 2).saturating_sub(present.followers);
+        if !self.is_time_to_found(&present, needed, progress) {
+            return Ok(None);
+        }
+        let takes_seat = self.preferences().takes_seat;
+        let has_seats = takes_seat
+            && found.size > 1
+            && present.acceptors.len() == present.voters.len() + present.followers;
+        let drafted = draft(member, found, &present.acceptors).filter(|_| has_seats);
+        let Some(charter) = accepted.cloned().or(drafted) else {
+            let collecting = consent.collect(&self.transport, &hello, present.voters, needed);
+            return Ok(collecting.await.then(|| Place {
+                // `Identity::is_founder` relies on this.
+                cluster: member.incarnation,
+                id: self.id.unwrap_or(FOUNDER),
+                contacts: Vec::new(),
+                seats: Seats::new(),
+                charter: None,
+            }));
+        };
+        // A node without a seat only answers the others, and joins once they have a leader.
+        let Some(id) = own_seat(&charter, member, found).filter(|_| takes_seat) else {
+            return Ok(None);
+        };
+        // Do not interrupt another proposer, unless it seems to be lost.
+        let is_recent = |at: Instant| at.elapsed() < ELECTION_TICKS * self.tick;
+        if consent.approached_at().is_some_and(is_recent) || 2 * present.ballots.len() <= found.size
+        {
+            return Ok(None);
+        }
+        let ask_all = |proposal| self.ask_acceptors((found, &present), consent, &hello, proposal);
+        let among = (found.size, &present.ballots[..]);
+        let is_chosen = propose((member.incarnation, &charter), among, ask_all).await?;
+        Ok(is_chosen.then(|| Place {
+            cluster: charter.cluster,
+            id,
+            contacts: Vec::new(),
+            seats: charter.seats.clone(),
+            charter: Some(charter),
+        }))
+    }
+
+    /// Asks the new peers how they can take part. Returns `None` if this node must wait.
+    async fn take_attendance(
+        &self,
+        found: &Survey,
+        hello: &Hello,
+        progress: &mut Progress,
+    ) -> Option<Attendance> {
         // A node of version 1 founds a cluster without asking for consent, if it is the one that the
         // others join. So it counts as agreeing only if this node is the one that they join.
-        let is_designated = self.join.is_empty() || self.join.contains(&member.address);
-        let (mut voters, mut silent, mut agreed) = (Vec::new(), Vec::new(), 0);
-        let hello = Hello::without_cluster(member, self.versions);
-        let mut has_seats = self.preferences().takes_seat && found.size > 1;
+        let is_designated = self.join.is_empty() || self.join.contains(&hello.member.address);
+        let mut present = Attendance::default();
         for (address, peer) in &found.peers {
+            let asking =
+                |question| ask_if_supported(&self.transport, (address, peer), hello, question);
             match peer {
                 Peer::New {
                     is_founding: Some(_),
                     ..
-                } => match ask_about_admission(&self.transport, address, &hello).await {
-                    Ok(Some(Reply::Preferences(its))) if tokens_match(its.token, self.token) => {
-                        has_seats &= its.takes_seat;
-                        voters.push(address.clone());
-                    }
-                    Ok(Some(Reply::Preferences(_))) => {
+                } => match asking(&Question::Admission).await.ok()? {
+                    Some(Reply::Preferences(its)) if !tokens_match(its.token, self.token) => {
                         progress.warn(address, format!("{address} has another cluster token"));
-                        silent.push(address.as_str());
+                        present.silent.push(address.clone());
                     }
-                    Ok(None) => {
-                        has_seats = false;
-                        voters.push(address.clone());
+                    Some(Reply::Preferences(its)) if its.takes_seat => {
+                        present.voters.push(address.clone());
+                        if let Some(Reply::Ballots(its)) = asking(&READ_CHARTER).await.ok()? {
+                            present.acceptors.push(address.clone());
+                            present.ballots.extend(its);
+                        }
                     }
-                    // The node has changed since the survey.
-                    Ok(Some(_)) | Err(_) => return None,
+                    _ => present.voters.push(address.clone()),
                 },
-                Peer::New { .. } if is_designated => {
-                    has_seats = false;
-                    agreed += 1;
-                }
+                Peer::New { .. } if is_designated => present.followers += 1,
                 Peer::New { .. } if self.join.contains(address) => {
                     progress.cannot_join(address, "the node belongs to no cluster yet");
                     return None;
                 }
                 Peer::Unknown(why) => {
                     tracing::debug!("{address}: {why}");
-                    silent.push(address.as_str());
+                    present.silent.push(address.clone());
                 }
-                _ => silent.push(address),
+                _ => present.silent.push(address.clone()),
             }
         }
-        let needed = (found.size / 2).saturating_sub(agreed);
-        if voters.len() < needed {
+        Some(present)
+    }
+
+    /// Whether `needed` peers are there, and the others have had their time. Reports long waits.
+    fn is_time_to_found(
+        &self,
+        present: &Attendance,
+        needed: usize,
+        progress: &mut Progress,
+    ) -> bool {
+        let silent = present.silent.join(", ");
+        if present.voters.len() < needed {
             progress.has_majority_since = None;
             let warning = format!(
-                "waiting for {}: the cluster is created once a majority of its initial members \
-                 has started",
-                silent.join(", ")
+                "waiting for {silent}: the cluster is created once a majority of its initial \
+                 members has started"
             );
             progress.warn("", warning);
-            return None;
+            return false;
         }
         let waited = progress.has_majority_since.get_or_insert_with(Instant::now);
         let (waited, grace) = (waited.elapsed(), GRACE_TICKS * self.tick);
-        if !silent.is_empty() && waited < grace {
-            return None;
-        }
-        if consent.is_given() && waited >= 2 * grace {
+        if waited >= 2 * grace {
             let warning = format!(
-                "waiting for the node that was chosen to create the cluster; no answer from [{}]. \
-                 Start that node again. If it is lost for good, delete {} and restart this node",
-                silent.join(", "),
-                self.directory.display()
+                "the nodes have not agreed to create a cluster; no answer from [{silent}]. Check \
+                 that all nodes run, and have the same list of initial members. If a node is lost \
+                 for good, and the cluster has never accepted a write, restart all others with \
+                 empty directories"
             );
             progress.warn("", warning);
-        } else if waited >= 2 * grace {
-            let warning = "the other nodes have not agreed to create a cluster: check that all \
-                           nodes have the same list of initial members";
-            progress.warn("", warning.to_owned());
         }
-        let seats = seats_for(member, found).filter(|_| has_seats);
-        let collecting = consent.collect(&self.transport, &hello, voters, needed);
-        collecting.await.then(|| seats.unwrap_or_default())
+        silent.is_empty() || waited >= grace
+    }
+
+    /// Sends a proposal to this node and then to the others. Returns no ballots if a peer has stopped
+    /// or changed since the survey: it may know a charter that a node without its directory has forgotten.
+    async fn ask_acceptors(
+        &self,
+        (found, present): (&Survey, &Attendance),
+        consent: &Consent<'_, S::Stable>,
+        hello: &Hello,
+        proposal: Proposal,
+    ) -> Result<Vec<Ballots>, StartError> {
+        let own = consent.consider(proposal.clone())?;
+        // The proposer's own record keeps it from using a ballot twice, and from founding alone.
+        let has_agreed = match &proposal {
+            Proposal::Read => true,
+            Proposal::Prepare(ballot) => own.promised == *ballot,
+            Proposal::Accept(ballot, _) => own.accepted.iter().any(|it| it.0 == *ballot),
+        };
+        if !has_agreed {
+            return Ok(Vec::new());
+        }
+        let (mut answers, question) = (vec![own], Question::Charter(proposal));
+        for address in &present.acceptors {
+            let peer = (address.as_str(), &found.peers[address]);
+            match ask_if_supported(&self.transport, peer, hello, &question).await {
+                Ok(Some(Reply::Ballots(its))) => answers.extend(its),
+                _ => return Ok(Vec::new()),
+            }
+        }
+        Ok(answers)
     }
 
     /// Makes one attempt to enter `cluster`, whose member at the address `first` is running.
@@ -327,7 +437,7 @@ impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
             }
             return Ok(None);
         }
-        if !consent.is_joining() && findings.has_predecessor() {
+        if verdict == Verdict::Ask && !consent.is_joining() && findings.has_predecessor() {
             let why = format!(
                 "the node at {first} already belongs to a cluster, which has a member at this \
                  node's address. If this node has lost its directory, it must join that cluster as \
@@ -343,7 +453,10 @@ impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
         }
         for address in findings.peers.keys().filter(|it| !findings.is_unaware(it)) {
             match self.join_through(address, member).await? {
-                Ok(place) => return Ok(Some(place)),
+                Ok(place) => {
+                    let charter = findings.charter.clone();
+                    return Ok(Some(Place { charter, ..place }));
+                }
                 Err(why) => progress.cannot_join(address, &why),
             }
         }
@@ -355,6 +468,7 @@ impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
         let hello = Hello::without_cluster(member, self.versions);
         let mut findings = Findings {
             own: vec![member.address.clone()],
+            incarnation: member.incarnation,
             ..Findings::default()
         };
         self.ask_members(cluster, found, &hello, &mut findings)
@@ -401,7 +515,19 @@ impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
                 findings.is_incomplete = true;
                 continue;
             }
-            let view = ask_about_admission(&self.transport, address, hello).await;
+            let asking =
+                |question| ask_if_supported(&self.transport, (address, peer), hello, question);
+            match asking(&READ_CHARTER).await {
+                Ok(Some(Reply::Charter(Some(it)))) if it.cluster == wanted && is_valid(&it) => {
+                    findings.charter = Some(it);
+                }
+                Ok(_) => {}
+                Err(_) => {
+                    findings.is_incomplete = true;
+                    continue;
+                }
+            }
+            let view = asking(&Question::Admission).await;
             let known = ask(&self.transport, address, hello, &Question::Addresses).await;
             match (view, &known) {
                 (Ok(Some(Reply::View(Some(view)))), Ok(_)) => findings.views.push(view),
@@ -440,6 +566,7 @@ impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
                     id,
                     contacts: members,
                     seats: Seats::new(),
+                    charter: None,
                 }),
                 Ok(Reply::Join(JoinAnswer::Refused(why))) | Err(NoConnection::Refused(why)) => {
                     return Err(refused(address, &why));
@@ -452,15 +579,15 @@ impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
     }
 }
 
-/// Gives a seat to the founder and to each of its peers, unless one of them has no valid address.
-fn seats_for(founder: &Member, found: &Survey) -> Option<Seats> {
-    let others = found
-        .peers
-        .iter()
-        .map(|(listed, peer)| peer.member().map_or(listed, |member| &member.address));
-    let addresses = std::iter::once(&founder.address).chain(others);
-    let seats: Seats = (FOUNDER..).zip(addresses.cloned()).collect();
-    seats.values().all(|it| is_address(it)).then_some(seats)
+/// The seat that `member` holds, or else one at its address that has no holder.
+fn own_seat(charter: &Charter, member: &Member, found: &Survey) -> Option<NodeId> {
+    let vacant = charter.seats.iter().find(|(id, address)| {
+        !charter.holders.contains_key(id)
+            && (**address == member.address || found.aliases.contains(address))
+    });
+    charter
+        .seat_of(member.incarnation)
+        .or(vacant.map(|(id, _)| *id))
 }
 
 /// The place of a node that takes the seat `id`.
@@ -468,7 +595,13 @@ fn seat_in(cluster: u64, (id, member): (NodeId, &Member), findings: Findings) ->
     let mut contacts = Vec::new();
     if let Some(view) = findings.view() {
         contacts.extend(view.roster.clone());
-        contacts.retain(|(id, _)| !view.open_seats.contains(id));
+        let is_held = |id: &NodeId| {
+            findings
+                .charter
+                .iter()
+                .any(|it| it.holders.contains_key(id))
+        };
+        contacts.retain(|(id, _)| !view.open_seats.contains(id) || is_held(id));
     }
     contacts.extend(findings.known().cloned());
     contacts.push((id, member.address.clone()));
@@ -482,6 +615,7 @@ fn seat_in(cluster: u64, (id, member): (NodeId, &Member), findings: Findings) ->
         id,
         contacts,
         seats: seats.unwrap_or_default(),
+        charter: findings.charter,
     }
 }
 

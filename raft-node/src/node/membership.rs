@@ -17,6 +17,7 @@ use crate::core::{Error, Reason};
 use crate::divergence::Comparison;
 use crate::replica::{Admission, Admissions, Member, Members};
 use crate::stop::StopKind;
+use crate::store::charter::Charter;
 use crate::transport::{Host, JoinAnswer, JoinRequest, NO_ADDRESS, View};
 use crate::work::Sample;
 
@@ -390,6 +391,10 @@ impl Host for Membership {
         let (answer, addresses) = oneshot::channel();
         let _ = self.control.send(Control::Addresses(answer)).await;
         addresses.await.unwrap_or_default()
+    }
+
+    fn charter(&self) -> Option<Charter> {
+        self.policy.charter.clone()
     }
 
     async fn view(&self) -> Option<View> {

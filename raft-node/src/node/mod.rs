@@ -4,6 +4,7 @@ mod admission;
 mod background;
 mod builder;
 mod calls;
+mod charter;
 mod compare;
 mod driver;
 mod executable;

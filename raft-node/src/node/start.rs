@@ -21,6 +21,7 @@ use crate::core::{Core, Settings};
 use crate::disk::{Lock, RealDirectory};
 use crate::machine::Machine;
 use crate::replica::Member;
+use crate::store::charter::{Ballots, Charter};
 use crate::store::open::{OpenStores, Stores};
 use crate::store::{PeerStore, Stable, StableStore, StoreError};
 use crate::transport::{
@@ -173,6 +174,10 @@ impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
             self.check_id(&saved)?;
             // The file of a member is up to date, and its disk may be full.
             if resumed.is_none() || contacts.is_empty() {
+                if contacts.is_empty() {
+                    let charter = self.ballots()?.chosen(saved.identity.cluster);
+                    contacts.extend(charter.iter().flat_map(Charter::held_seats));
+                }
                 stores.peers.save(&contacts).map_err(unusable)?;
             }
             let local = local(saved.identity.cluster, saved.identity.node);
@@ -189,6 +194,10 @@ impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
         };
         let (opened, local) = prepared?;
         self.run(opened, (local, listener, listening), contacts)
+    }
+
+    fn ballots(&self) -> Result<Ballots, StartError> {
+        Ballots::load(&RealDirectory::existing(&self.directory)).map_err(unusable)
     }
 
     fn check_id(&self, saved: &Stable) -> Result<(), StartError> {
@@ -288,7 +297,9 @@ impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
         core.set_program::<M>(build, self.versions.wanted, &applying.members());
         let seats = load_seats(&self.directory).map_err(unusable)?;
         let mut voters = first_entries(local.cluster, &seats);
-        if voters.is_empty() && saved.identity.is_founder() {
+        let ballots = self.ballots()?;
+        // The node that has drafted a charter may have joined through the log, like any other.
+        if voters.is_empty() && saved.identity.is_founder() && ballots.accepted.is_none() {
             voters.push((local.id, local.member.context().into()));
         }
         if !voters.is_empty() {
@@ -305,6 +316,7 @@ impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
             token: self.token,
             listed: self.listed(),
             seats,
+            charter: ballots.chosen(local.cluster),
             removed: self.removed.0.clone(),
             replay_to: core.status().hard_state.commit,
         };

@@ -3,7 +3,7 @@
 
 use std::path::Path;
 
-use super::{peers, stable};
+use super::{charter, peers, stable};
 
 /// The name of the file with a node's identity and vote. The node writes no data before it.
 pub const IDENTITY: &str = stable::NAME;
@@ -23,10 +23,11 @@ pub fn precedes_identity(name: &str) -> bool {
     ) || name.strip_suffix(".log").is_some_and(is_number)
 }
 
-/// Whether only a member of a cluster, or an [import](crate::import), writes a file with this name.
+/// Whether only a node with an identity, or an [import](crate::import), writes a file with this name.
 pub fn is_data(name: &str) -> bool {
     matches!(
         name,
         peers::NAME | peers::INITIAL_NAME | peers::UNFINISHED | "snapshot.tmp" | "receiving.tmp"
-    ) || name.ends_with(".snapshot")
+    ) || matches!(name, charter::NAME | charter::UNFINISHED)
+        || name.ends_with(".snapshot")
 }

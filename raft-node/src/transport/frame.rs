@@ -12,6 +12,7 @@ use serde::{Deserialize, Serialize};
 use super::versions::Versions;
 use crate::divergence::Comparison;
 use crate::replica::Member;
+use crate::store::charter::{Ballot, Ballots, Charter};
 use crate::work::Sample;
 
 /// The first bytes of a connection.
@@ -119,6 +120,20 @@ pub(crate) enum Question {
     Sample(Index),
     /// Tells a member that has given a digest the result. Answered by [`Reply::Pong`].
     Compared(Comparison),
+    /// A node without a cluster answers with [`Reply::Ballots`], and a member with
+    /// [`Reply::Charter`]. A node that does not know this question closes the connection.
+    Charter(Proposal),
+}
+
+/// A step in choosing a [`Charter`].
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) enum Proposal {
+    /// Changes nothing.
+    Read,
+    /// Asks for the promise to accept no lower ballot.
+    Prepare(Ballot),
+    /// Asks to store this charter.
+    Accept(Ballot, Charter),
 }
 
 /// The answer to a [`Question`].
@@ -150,6 +165,10 @@ pub(crate) enum Reply {
     Preferences(Preferences),
     /// The answer to [`Question::Sample`].
     Sample(Sample),
+    /// A new node's ballots after a [`Proposal`], or `None` if it does not list the proposer.
+    Ballots(Option<Ballots>),
+    /// The charter of a member's cluster, if it has one.
+    Charter(Option<Charter>),
 }
 
 /// Which nodes a cluster expects, according to one member.

@@ -23,6 +23,7 @@ use crate::core::snapshot_in;
 use crate::divergence::Comparison;
 use crate::replica::Member;
 use crate::store::SnapshotStore;
+use crate::store::charter::Charter;
 use crate::work::{Sample, Upkeep};
 
 /// The maximum number of incoming connections. A node needs two for each other member, and a few
@@ -139,6 +140,9 @@ pub(crate) trait Host: Clone + Send + Sync + 'static {
     /// Returns which nodes the cluster expects, once this node knows that.
     fn view(&self) -> impl Future<Output = Option<View>> + Send;
 
+    /// Returns the charter of the cluster, if this node knows of one.
+    fn charter(&self) -> Option<Charter>;
+
     /// Asks for the digest of this node's state at `index`.
     fn sample(&self, index: Index) -> impl Future<Output = Sample> + Send;
 
@@ -242,6 +246,7 @@ impl<H: Host, N: SnapshotStore> Accepting<H, N> {
                 Question::Join(request) => Reply::Join(self.host.join(request).await),
                 Question::Addresses => Reply::Addresses(self.host.addresses().await),
                 Question::Admission => Reply::View(self.host.view().await),
+                Question::Charter(_) => Reply::Charter(self.host.charter()),
                 _ if !is_member => return Err(StreamError::Unexpected),
                 Question::Raft(message) => {
                     self.check(hello.from, &message)?;

@@ -234,16 +234,16 @@ impl<T: Transport> Links<T> {
 
     /// The highest cluster version that all members have asked for, if that is higher than the
     /// current one. A member without a connection may have been rolled back, so it must return
-    /// first.
-    pub(crate) fn agreed_version(&self) -> Option<u32> {
+    /// first, unless the cluster `is_new`: its founder may never have started.
+    pub(crate) fn agreed_version(&self, is_new: impl Fn() -> bool) -> Option<u32> {
         let own = self.local.versions.get();
         if own.wanted <= own.current || self.members.is_empty() {
             return None;
         }
-        let others = self.members.keys().filter(|id| **id != self.local.id);
-        let wanted = others.map(|id| {
-            let link = self.open.get(id);
-            link.map_or(0, |link| link.wanted_version.load(Ordering::Relaxed))
+        // Nodes that have taken a seat count too, although the log may not name them yet.
+        let wanted = self.open.iter().filter_map(|(id, link)| {
+            let wanted = link.wanted_version.load(Ordering::Relaxed);
+            (wanted != 0 || self.members.contains_key(id) && !is_new()).then_some(wanted)
         });
         Some(wanted.fold(own.wanted, u32::min)).filter(|agreed| *agreed > own.current)
     }

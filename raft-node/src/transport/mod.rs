@@ -21,12 +21,14 @@ use tokio::net::{TcpListener, TcpStream};
 
 pub use bind::{bind_tcp, bind_udp};
 pub(crate) use calls::{CallHandler, CallPool};
-pub(crate) use frame::{Hello, JoinAnswer, JoinRequest, Preferences, Question, Reply, View};
+pub(crate) use frame::{
+    Hello, JoinAnswer, JoinRequest, Preferences, Proposal, Question, Reply, View,
+};
 pub(crate) use incoming::{Accepting, Arrival, Delivery, Host, Inbox, NO_ADDRESS, ask};
 pub(crate) use links::{Links, Local, NoConnection, open};
 pub use memory::MemoryTransport;
 pub(crate) use probe::{
-    Claims, ConsentRequest, Peer, Phase, Starting, Survey, ask_about_admission, ask_for_consent,
+    Claims, FoundingRequest, Peer, Phase, Starting, Survey, ask_for_consent, ask_if_supported,
     probe, survey,
 };
 pub(crate) use snapshots::SendingSnapshots;

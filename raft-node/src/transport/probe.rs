@@ -202,20 +202,26 @@ pub(crate) async fn ask_for_consent<T: Transport>(
     agrees.then_some(opened.member.incarnation)
 }
 
-/// Sends [`Question::Admission`]. Returns `None` if the node runs a release that does not know it.
-pub(crate) async fn ask_about_admission<T: Transport>(
+/// Sends a question to the node that a probe has found at `address`, and fails if that node has been
+/// replaced or has joined a cluster since. Returns `None` if its release does not know the question.
+pub(crate) async fn ask_if_supported<T: Transport>(
     transport: &T,
-    address: &str,
+    (address, peer): (&str, &Peer),
     own: &Hello,
+    question: &Question,
 ) -> Result<Option<Reply>, NoConnection> {
     // A node that stops or finishes its start closes the connection too, but only once.
     for _ in 0..2 {
         let mut opened = open(transport, address, own).await?;
+        let was_new = matches!(peer, Peer::New { .. });
+        if peer.member() != Some(&opened.member) || was_new != (opened.id == 0) {
+            return Err(NoConnection::Later("the node has changed".to_owned()));
+        }
         let asking = async {
             if opened.id == 0 {
                 reply(&mut opened).await?;
             }
-            opened.writer.send(&Question::Admission).await?;
+            opened.writer.send(question).await?;
             reply(&mut opened).await
         };
         match asking.await {
@@ -262,8 +268,8 @@ pub(crate) enum Phase {
     Member { cluster: u64, id: NodeId },
 }
 
-/// A node that wants to found the cluster, and where to send the answer.
-pub(crate) type ConsentRequest = (Member, oneshot::Sender<bool>);
+/// A node that wants to found the cluster, its question, and where to send the answer.
+pub(crate) type FoundingRequest = (Member, Question, oneshot::Sender<Reply>);
 
 /// What a node needs to answer probes while it starts.
 #[derive(Clone)]
@@ -273,7 +279,7 @@ pub(crate) struct Starting {
     pub(crate) claims: Claims,
     pub(crate) preferences: Preferences,
     pub(crate) phase: watch::Receiver<Phase>,
-    pub(crate) requests: mpsc::Sender<ConsentRequest>,
+    pub(crate) requests: mpsc::Sender<FoundingRequest>,
 }
 
 impl Starting {
@@ -313,16 +319,14 @@ impl Starting {
                 added.map_err(|_| StreamError::Unexpected)?;
                 let is_founding = phase == Phase::Founding;
                 writer.send(&Reply::Founding(is_founding)).await?;
-                match reader.next::<Question>().await?.0 {
-                    Question::Consent => {}
-                    Question::Admission => {
-                        return writer.send(&Reply::Preferences(self.preferences)).await;
-                    }
-                    _ => return Err(StreamError::Unexpected),
+                let (question, _) = reader.next::<Question>().await?;
+                if question == Question::Admission {
+                    return writer.send(&Reply::Preferences(self.preferences)).await;
                 }
-                let (answer, agrees) = oneshot::channel();
-                let _ = self.requests.send((hello.member, answer)).await;
-                writer.send(&Reply::Consent(agrees.await == Ok(true))).await
+                let (answer, reply) = oneshot::channel();
+                let _ = self.requests.send((hello.member, question, answer)).await;
+                let reply = reply.await.map_err(|_| StreamError::Unexpected)?;
+                writer.send(&reply).await
             }
         }
     }

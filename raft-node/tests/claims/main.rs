@@ -6,6 +6,7 @@ mod cluster;
 mod counters;
 mod divergence;
 mod failover;
+mod founding;
 mod hostile;
 mod identity;
 mod kills;
