@@ -222,8 +222,12 @@ async fn run_to_end<C>(
     lock: Arc<Lock>,
 ) {
     let channels = driver.await;
-    for helper in helpers {
+    for helper in &helpers {
         helper.abort();
+    }
+    // One of them holds the listener, whose address must be free once the node has stopped.
+    for helper in helpers {
+        let _ = helper.await;
     }
     // The threads end because they get no more jobs.
     let joined = tokio::task::spawn_blocking(move || {
