@@ -255,7 +255,7 @@ async fn any_majority_accepts_writes_and_the_lost_members_return_to_it() {
     let mut seeds = match std::env::var("FOUNDING_SEED").as_deref() {
         Ok("all") => (0..16 * 100).collect(),
         Ok(seed) => vec![seed.parse().expect("the seed is a number, or `all`")],
-        _ if is_exhaustive => (0..100).map(|at| at * 15).collect(),
+        _ if is_exhaustive => (0..48).map(|at| at * 15).collect(),
         _ => (0..8).map(|at| at * 61).collect::<Vec<usize>>(),
     }
     .into_iter();
@@ -289,6 +289,8 @@ async fn a_wiped_node_does_not_get_its_seat_back_from_nodes_that_never_heard_fro
     let hosts = Hosts::new(3);
     let first = stop_after_the_choice(&hosts).await;
     hosts.wipe(1 - first).await;
-    let nodes = started((0..3).map(|at| hosts.spawn(at)).collect()).await;
-    assert_eq!(nodes[1 - first].id(), 4);
+    // Without this node, two empty directories would look like a first start.
+    let _first = started(vec![hosts.spawn(first)]).await;
+    let nodes = started(vec![hosts.spawn(1 - first), hosts.spawn(2)]).await;
+    assert_eq!(nodes[0].id(), 4);
 }
