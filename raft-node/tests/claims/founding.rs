@@ -111,8 +111,10 @@ struct Hosts {
 
 impl Hosts {
     fn new(size: usize) -> Self {
-        let site = Arc::new(Site::new());
-        Hosts { site, size }
+        Hosts {
+            site: Arc::new(Site::new()),
+            size,
+        }
     }
 
     async fn start(self, at: usize, steps: watch::Sender<usize>) -> Node<List> {
@@ -136,7 +138,7 @@ impl Hosts {
                 Ok(node) => return node,
                 // The killed node may still be closing its files.
                 Err(why) if why.kind() == StartErrorKind::Locked => {
-                    sleep(Duration::from_millis(5)).await
+                    sleep(Duration::from_millis(5)).await;
                 }
                 Err(why) => panic!("{why}"),
             }
@@ -193,13 +195,13 @@ async fn lose_a_minority(seed: usize) {
     let (hosts, lost) = (Hosts::new(size), size / 2);
     let early = if has_latecomers { lost + 1 } else { size };
 
-    let live = |at: usize| tokio::spawn(hosts.clone().run_until(at, step + at * (seed % 7)));
+    let launch = |at: usize| tokio::spawn(hosts.clone().run_until(at, step + at * (seed % 7)));
     let mut dying = JoinSet::new();
     for at in 0..lost {
-        let life = live(at);
+        let life = launch(at);
         dying.spawn(async move { (at, life.await.expect("the node runs")) });
     }
-    let (restarting, first_life) = (hosts.clone(), is_restarted.then(|| live(lost)));
+    let (restarting, first_life) = (hosts.clone(), is_restarted.then(|| launch(lost)));
     let mut starting = vec![tokio::spawn(async move {
         if let Some(life) = first_life {
             life.await.expect("the node runs");
@@ -229,10 +231,10 @@ async fn lose_a_minority(seed: usize) {
             now.voters.len() == size && all().all(|it| now.voters.contains(&it.id()))
         })
         .await;
-        let list = within(TIME, || node.read(|list| list.0.clone())).await;
-        assert!(list.contains(&100), "{list:?}");
+        let written = within(TIME, || node.read(|list| list.0.clone())).await;
+        assert!(written.contains(&100), "{written:?}");
         for (at, life) in (0..).zip(lives.values()) {
-            assert!(!life.has_written || list.contains(&at), "{list:?}");
+            assert!(!life.has_written || written.contains(&at), "{written:?}");
         }
     }
     for (node, life) in returned.iter().zip(lives.values()) {
