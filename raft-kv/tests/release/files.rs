@@ -24,13 +24,13 @@ const PREVIOUS: &[u8] = include_bytes!("fixtures/e2abddda.tar.gz");
 const REVISION: i64 = 16;
 
 /// Unpacks the archive, and returns the hash that the release reported.
-fn unpack(archive: &[u8]) -> (Sandbox, u32) {
+fn unpack(archive: &[u8]) -> Option<(Sandbox, u32)> {
+    let mut tar = Command::new(harness::needs::program("tar")?);
     let sandbox = Sandbox::new();
     fs::write(sandbox.path("archive"), archive).unwrap();
-    let mut tar = Command::new("tar");
     output(tar.args(["-xzof", "archive"]).current_dir(sandbox.path(""))).unwrap();
     let hash = fs::read_to_string(sandbox.path("hash")).unwrap();
-    (sandbox, hash.trim().parse().unwrap())
+    Some((sandbox, hash.trim().parse().unwrap()))
 }
 
 /// A user who has logged in.
@@ -180,12 +180,16 @@ async fn opens_completely(sandbox: &Sandbox, data: &str, hash: u32) {
 }
 
 async fn opens_the_directory(archive: &[u8]) {
-    let (sandbox, hash) = unpack(archive);
+    let Some((sandbox, hash)) = unpack(archive) else {
+        return;
+    };
     opens_completely(&sandbox, "data", hash).await;
 }
 
 async fn restores_the_backup(archive: &[u8]) {
-    let (sandbox, hash) = unpack(archive);
+    let Some((sandbox, hash)) = unpack(archive) else {
+        return;
+    };
     let report = sandbox.run("verify backup.db").unwrap();
     let summary = format!("9 keys at revision {REVISION}, hash {hash}");
     assert!(report.contains(&summary), "{report}");
@@ -196,7 +200,9 @@ async fn restores_the_backup(archive: &[u8]) {
 }
 
 async fn salvages_the_directory(archive: &[u8]) {
-    let (sandbox, hash) = unpack(archive);
+    let Some((sandbox, hash)) = unpack(archive) else {
+        return;
+    };
     sandbox.run("salvage salvaged.db --data-dir data").unwrap();
     sandbox
         .run("restore salvaged.db --data-dir new --bump-revision 0")
