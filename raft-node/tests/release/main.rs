@@ -19,13 +19,13 @@ use tempfile::TempDir;
 
 const FIXTURES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/release/fixtures");
 
-fn unpack(version: u32) -> TempDir {
+fn unpack(version: u32) -> Option<TempDir> {
     let archive = format!("{FIXTURES}/e2abddda-v{version}.tar.gz");
     let files = TempDir::new().unwrap();
-    let mut tar = Command::new("tar");
+    let mut tar = Command::new(harness::needs::program("tar")?);
     let status = tar.args(["-xzof", &archive]).current_dir(&files).status();
     assert!(status.unwrap().success());
-    files
+    Some(files)
 }
 
 async fn start<const VERSION: u32>(directory: &Path) -> Node<Once<Bank<VERSION>>> {
@@ -66,13 +66,13 @@ async fn opens_completely<const VERSION: u32>(files: &Path, data: &str) {
 
 #[tokio::test]
 async fn a_directory_of_the_release_opens_and_its_log_is_replayed() {
-    let files = unpack(2);
+    let Some(files) = unpack(2) else { return };
     opens_completely::<2>(files.path(), "data").await;
 }
 
 #[tokio::test]
 async fn a_backup_of_the_release_is_restored() {
-    let files = unpack(2);
+    let Some(files) = unpack(2) else { return };
     let files = files.path();
     backup::restore::<Once<Bank<2>>>(&files.join("backup"), &files.join("new")).unwrap();
     opens_completely::<2>(files, "new").await;
@@ -80,7 +80,7 @@ async fn a_backup_of_the_release_is_restored() {
 
 #[tokio::test]
 async fn a_directory_of_the_release_is_recovered_as_a_new_cluster() {
-    let files = unpack(2);
+    let Some(files) = unpack(2) else { return };
     let files = files.path();
     backup::recover::<Once<Bank<2>>>(&files.join("data"), &files.join("new")).unwrap();
     opens_completely::<2>(files, "new").await;
@@ -88,7 +88,7 @@ async fn a_directory_of_the_release_is_recovered_as_a_new_cluster() {
 
 #[tokio::test]
 async fn the_files_of_version_1_open_too() {
-    let files = unpack(1);
+    let Some(files) = unpack(1) else { return };
     let files = files.path();
     backup::restore::<Once<Bank<1>>>(&files.join("backup"), &files.join("restored")).unwrap();
     backup::recover::<Once<Bank<1>>>(&files.join("data"), &files.join("recovered")).unwrap();
@@ -99,7 +99,7 @@ async fn the_files_of_version_1_open_too() {
 
 #[tokio::test]
 async fn a_directory_of_version_1_rises_to_version_2() {
-    let files = unpack(1);
+    let Some(files) = unpack(1) else { return };
     let node = start::<2>(&files.path().join("data")).await;
     let has_risen = node.wait_for(|once| (once.machine().migrations == [2]).then_some(()));
     tokio::time::timeout(Duration::from_secs(120), has_risen)
