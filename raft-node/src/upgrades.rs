@@ -26,7 +26,9 @@
 //!
 //! - add a field with `#[serde(default)]`; in a tuple, at the end
 //! - add a variant in any position
-//! - reorder named fields or variants, and rename types
+//! - reorder named fields or variants
+//! - rename types; but if a type is written as a scalar or a sequence, as with `transparent` or
+//!   `try_from`, its commands are refused while a member with the old name is down
 //!
 //! A command that the old program can read must have the same effect in the new one, and leave new
 //! fields of the state at their defaults. A default must never change, because it is also the value
@@ -45,9 +47,12 @@
 //! | A new field has its default value | It is stored with a mark that lets old programs ignore it |
 //! | A member would reject, drop or round anything, read a list as a set or a field as a key of a map, or the reverse | The command fails with [`Reason::Incompatible`](crate::Reason::Incompatible), before the log |
 //! | A part of the state is a list on one member and a set on another | All commands fail in the same way until the members agree again. [Replace the field](#other-changes) instead |
-//! | A member with another program is down | The command needs a majority that reads it. It must also fit that member's announced types, or have the same fields and variants as one of the last 4096 entries. Each scalar and sequence must have a Rust type of the same name there, unless that type is a `String` or a number that holds the value |
+//! | A member with another program is down | The command needs a majority that reads it. It must also fit that member's announced types, or have the same fields and variants as one of the last 4096 entries. Each scalar and sequence must have a Rust type with the same name and parameters there, unless that type is a `String` or a number that holds the value |
 //! | A node is rolled back before anything new was used | It works. Once it has announced its types, new commands are refused again |
 //! | A node is rolled back, or joins with an old program, after something new was used | It stops, and names the type, the field or variant, and the remedy |
+//!
+//! Some types, such as those of the crate `time`, do not announce what they accept. While a member
+//! with another program is down, they can be used only where one of those entries had them.
 //!
 //! A member whose release of this crate cannot be asked is judged like one that is down, and
 //! announces no Rust types. So upgrade the crate and your types in separate steps.
@@ -58,7 +63,8 @@
 //! # What cannot be checked
 //!
 //! - **Code.** Serde shows the name of a validated type, but not its rules. A member that is down
-//!   is assumed to have the same rules.
+//!   is assumed to have the same rules. Two types of one name count as the same, unless one is from
+//!   `bytes`, `chrono`, `jiff`, `rust_decimal`, `time`, `url` or `uuid`.
 //! - **Hidden types, without a value.** Under `tag`, `untagged` and `flatten`, serde reads from a
 //!   private buffer, and what follows a validated type in a tuple is reached only with a valid
 //!   value. So these types are not announced. A change in them, such as from `String` to `Uuid` or

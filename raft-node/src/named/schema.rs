@@ -119,7 +119,7 @@ impl Schema {
         })
     }
 
-    /// The [short name](super::origin::short_name) of a scalar's or a sequence's Rust type.
+    /// The [name](super::origin::announced_name) of a scalar's or a sequence's Rust type.
     pub(super) fn type_name(&self, id: Id) -> Option<&str> {
         let names = self.type_names()?;
         let at = names

@@ -16,7 +16,7 @@ use serde::de::{self, DeserializeOwned, DeserializeSeed, Visitor};
 
 use super::Error;
 use super::format::hash;
-use super::origin::short_name;
+use super::origin::{LIBRARIES, announced_name};
 use super::schema::{Compound, Id, MAY_REQUIRE_MORE, Schema, Shape};
 
 type Name = &'static str;
@@ -24,22 +24,6 @@ type Name = &'static str;
 /// Limits for types that contain themselves, and for the size of a schema in the log.
 const MAX_DEPTH: usize = 48;
 const MAX_SHAPES: usize = 16_384;
-
-/// The crates whose `Deserialize` returns an error for a value that it does not like.
-const LIBRARIES: [&str; 12] = [
-    "alloc",
-    "bytes",
-    "chrono",
-    "core",
-    "jiff",
-    "rust_decimal",
-    "serde",
-    "serde_core",
-    "std",
-    "time",
-    "url",
-    "uuid",
-];
 
 /// The placeholder for a text, by a part of the name of the type that parses it.
 const TEXTS: [(&str, &str); 9] = [
@@ -167,8 +151,8 @@ impl Tracer {
             .unwrap_or_default();
         let id = self.shapes.len();
         if let Some((Request::Leaf(_) | Request::Seq, _)) = found {
-            let name = match (short_name(types.0), short_name(types.1)) {
-                (declared, read) if declared == read => declared.to_owned(),
+            let name = match (announced_name(types.0), announced_name(types.1)) {
+                (declared, read) if declared == read => declared,
                 (declared, read) => format!("{declared}({read})"),
             };
             self.type_names.push((name, id));
