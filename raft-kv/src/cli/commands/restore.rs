@@ -15,7 +15,7 @@ pub(in crate::cli) struct BackupFile {
     /// A file from `etcdctl snapshot save` or `raft-kv salvage`
     pub(super) file: PathBuf,
 
-    /// Ignore the file's SHA-256. The file member/snap/db in etcd's data directory has none
+    /// Ignore the file's SHA-256 and the hash of its keys. etcd's file member/snap/db has no SHA-256
     #[arg(long, value_name = "BOOL", action = ArgAction::Set, default_value_t = false)]
     #[arg(num_args = 0..=1, require_equals = true, default_missing_value = "true")]
     skip_hash_check: bool,
