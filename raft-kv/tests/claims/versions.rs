@@ -60,8 +60,9 @@ async fn the_oldest_release_is_refused_once_the_version_has_risen() {
     first.program = old;
     first.spawn();
     assert!(!first.exited().await.success());
+    // That release opens the store first, and says this about every format that it does not know.
     first
-        .logged("uses format 2, but this program reads 1")
+        .logged("store.redb: this is the database of another program")
         .await;
     first.program = PROGRAM.into();
     first.start().await;
