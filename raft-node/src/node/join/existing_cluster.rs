@@ -1,0 +1,227 @@
+//! Enters a running cluster, if its members expect this node.
+
+use raft_kernel::NodeId;
+use tokio::time::Instant;
+
+use super::{GRACE_TICKS, Place, Progress, READ_CHARTER, SILENCE, refused};
+use crate::machine::Machine;
+use crate::node::admission::{Findings, Seats, Verdict};
+use crate::node::builder::Builder;
+use crate::node::charter::is_valid;
+use crate::node::founding::Consent;
+use crate::node::start::{StartError, StartErrorKind};
+use crate::replica::{Member, is_address};
+use crate::store::open::Stores;
+use crate::transport::{
+    Hello, JoinAnswer, JoinRequest, NoConnection, Peer, Question, Reply, Survey, Transport, ask,
+    ask_if_supported, survey,
+};
+
+/// The maximum number of addresses that a new node probes because a member has named them.
+const MAX_UNLISTED: usize = 64;
+
+impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
+    /// Makes one attempt to enter `cluster`, whose member at the address `first` is running.
+    pub(super) async fn enter(
+        &self,
+        (first, cluster): (&str, u64),
+        found: &Survey,
+        consent: &Consent<'_, S::Stable>,
+        member: &Member,
+        progress: &mut Progress,
+    ) -> Result<Option<Place>, StartError> {
+        let findings = self.inquire(cluster, found, member).await;
+        let verdict = findings.judge(self.intent(), self.token, &self.bootstrap_with);
+        if let Verdict::StayOut(why) = verdict {
+            let since = progress.unexpected_since.get_or_insert_with(Instant::now);
+            if since.elapsed() >= GRACE_TICKS * self.tick {
+                let why = format!("cannot join through {first}: {why}");
+                return Err(StartError::new(StartErrorKind::NotAdmitted, why));
+            }
+            progress.cannot_join(first, why);
+            return Ok(None);
+        }
+        progress.unexpected_since = None;
+        if verdict == Verdict::Wait {
+            if progress
+                .waiting_since
+                .get_or_insert_with(Instant::now)
+                .elapsed()
+                >= SILENCE
+            {
+                let why = "a member has not said which nodes it expects. It may be starting. If it \
+                           runs an older version, tell this node to join it";
+                progress.cannot_join(first, why);
+            }
+            return Ok(None);
+        }
+        if verdict == Verdict::Ask && !consent.is_joining() && findings.has_predecessor() {
+            let why = format!(
+                "the node at {first} already belongs to a cluster, which has a member at this \
+                 node's address. If this node has lost its directory, it must join that cluster as \
+                 a new member"
+            );
+            return Err(StartError::new(StartErrorKind::ClusterExists, why));
+        }
+        consent.set_joining()?;
+        if let Verdict::TakeSeat(id) = verdict
+            && self.id.is_none_or(|wanted| wanted == id)
+        {
+            return Ok(Some(seat_in(cluster, (id, member), findings)));
+        }
+        for address in findings.peers.keys().filter(|it| !findings.is_unaware(it)) {
+            match self.join_through(address, member).await? {
+                Ok(place) => {
+                    let charter = findings.charter.clone();
+                    return Ok(Some(Place { charter, ..place }));
+                }
+                Err(why) => progress.cannot_join(address, &why),
+            }
+        }
+        Ok(None)
+    }
+
+    /// Collects what the members of `cluster` know about this node's address.
+    async fn inquire(&self, cluster: u64, found: &Survey, member: &Member) -> Findings {
+        let hello = Hello::without_cluster(member, self.versions);
+        let mut findings = Findings {
+            own: vec![member.address.clone()],
+            incarnation: member.incarnation,
+            ..Findings::default()
+        };
+        self.ask_members(cluster, found, &hello, &mut findings)
+            .await;
+        let Some(view) = findings.view() else {
+            return findings;
+        };
+        // A member that this node does not list may know that a seat is taken. And the cluster may
+        // expect this node under another name.
+        let mut more = Vec::new();
+        if !view.open_seats.is_empty() {
+            more.extend(view.roster.values().cloned());
+        }
+        if !self.bootstrap_with.is_empty() {
+            more.extend_from_slice(&view.awaited);
+        }
+        more.retain(|address| !found.peers.contains_key(address));
+        more.truncate(MAX_UNLISTED);
+        let found = survey(&self.transport, &more, &hello, |_| false).await;
+        self.ask_members(cluster, &found, &hello, &mut findings)
+            .await;
+        findings
+    }
+
+    async fn ask_members(
+        &self,
+        wanted: u64,
+        found: &Survey,
+        hello: &Hello,
+        findings: &mut Findings,
+    ) {
+        findings.own.extend_from_slice(&found.aliases);
+        for (address, peer) in &found.peers {
+            if !matches!(peer, Peer::Member { cluster, .. } if *cluster == wanted) {
+                continue;
+            }
+            if matches!(
+                peer,
+                Peer::Member {
+                    is_starting: true,
+                    ..
+                }
+            ) {
+                findings.is_incomplete = true;
+                continue;
+            }
+            let asking =
+                |question| ask_if_supported(&self.transport, (address, peer), hello, question);
+            match asking(&READ_CHARTER).await {
+                Ok(Some(Reply::Charter(Some(it)))) if it.cluster == wanted && is_valid(&it) => {
+                    findings.charter = Some(it);
+                }
+                Ok(_) => {}
+                Err(_) => {
+                    findings.is_incomplete = true;
+                    continue;
+                }
+            }
+            let view = asking(&Question::Admission).await;
+            let known = ask(&self.transport, address, hello, &Question::Addresses).await;
+            match (view, &known) {
+                (Ok(Some(Reply::View(Some(view)))), Ok(_)) => findings.views.push(view),
+                // The oldest release does not list its peers, so only `join` leads into its clusters.
+                (Ok(None), known) if known.is_ok() || !self.join.is_empty() => {
+                    findings.has_older_member = true;
+                }
+                _ => findings.is_incomplete = true,
+            }
+            let peers = findings.peers.entry(address.clone()).or_default();
+            if let Ok(Reply::Addresses(known)) = known {
+                *peers = known;
+            }
+        }
+    }
+
+    /// Asks the member at `address` to add this node. The inner error is a reason to try again.
+    async fn join_through(
+        &self,
+        address: &str,
+        member: &Member,
+    ) -> Result<Result<Place, String>, StartError> {
+        let hello = Hello::without_cluster(member, self.versions);
+        let request = Question::Join(JoinRequest {
+            id: self.id,
+            member: member.clone(),
+        });
+        Ok(
+            match ask(&self.transport, address, &hello, &request).await {
+                Ok(Reply::Join(JoinAnswer::Joined {
+                    cluster,
+                    id,
+                    members,
+                })) => Ok(Place {
+                    cluster,
+                    id,
+                    contacts: members,
+                    seats: Seats::new(),
+                    charter: None,
+                }),
+                Ok(Reply::Join(JoinAnswer::Refused(why))) | Err(NoConnection::Refused(why)) => {
+                    return Err(refused(address, &why));
+                }
+                Ok(Reply::Join(JoinAnswer::Later(why))) => Err(why),
+                Ok(_) => Err("unexpected reply".to_owned()),
+                Err(why) => Err(why.to_string()),
+            },
+        )
+    }
+}
+
+/// The place of a node that takes the seat `id`.
+fn seat_in(cluster: u64, (id, member): (NodeId, &Member), findings: Findings) -> Place {
+    let mut contacts = Vec::new();
+    if let Some(view) = findings.view() {
+        contacts.extend(view.roster.clone());
+        let is_held = |id: &NodeId| {
+            findings
+                .charter
+                .iter()
+                .any(|it| it.holders.contains_key(id))
+        };
+        contacts.retain(|(id, _)| !view.open_seats.contains(id) || is_held(id));
+    }
+    contacts.extend(findings.known().cloned());
+    contacts.push((id, member.address.clone()));
+    contacts.retain(|(id, address)| *id != 0 && is_address(address));
+    // If no initial member has answered, the leader sends the first entries.
+    let mut seats = findings.views.into_iter().map(|view| view.seats);
+    let seats =
+        seats.find(|seats| seats.contains_key(&id) && seats.values().all(|it| is_address(it)));
+    Place {
+        cluster,
+        id,
+        contacts,
+        seats: seats.unwrap_or_default(),
+        charter: findings.charter,
+    }
+}
