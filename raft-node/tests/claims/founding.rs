@@ -16,7 +16,7 @@ use raft_node::{Node, StartErrorKind};
 use tokio::io::{AsyncRead, AsyncWrite, DuplexStream, ReadBuf};
 use tokio::sync::watch;
 use tokio::task::{JoinHandle, JoinSet};
-use tokio::time::{sleep, timeout};
+use tokio::time::{Instant, sleep, timeout};
 
 use crate::nodes::{List, Site, until, within};
 
@@ -123,6 +123,7 @@ impl Hosts {
             steps,
             first_file: self.site.directory(NAMES[at]).join("charter"),
         };
+        let began = Instant::now();
         loop {
             let mut node = self.site.at(NAMES[at]).join_automatically();
             for name in &NAMES[..self.size] {
@@ -137,7 +138,7 @@ impl Hosts {
             {
                 Ok(node) => return node,
                 // The killed node may still be closing its files.
-                Err(why) if why.kind() == StartErrorKind::Locked => {
+                Err(why) if why.kind() == StartErrorKind::Locked && began.elapsed() < TIME => {
                     sleep(Duration::from_millis(5)).await;
                 }
                 Err(why) => panic!("{why}"),
@@ -171,7 +172,9 @@ impl Hosts {
     async fn wipe(&self, at: usize) {
         let directory = self.site.directory(NAMES[at]);
         let lock = std::fs::File::open(directory.join("lock")).expect("the node has run");
+        let began = Instant::now();
         while lock.try_lock().is_err() {
+            assert!(began.elapsed() < TIME, "the killed node keeps its lock");
             sleep(Duration::from_millis(5)).await;
         }
         drop(lock);
