@@ -101,7 +101,8 @@ fn the_page_lists_every_flag() {
     tables(&program, &mut page);
     for command in program.get_subcommands() {
         let about = command.get_long_about().or(command.get_about()).unwrap();
-        let about = cell(&about.to_string().replace("\n\n", ". "));
+        let about = about.to_string().replace(".\n\n", "\n\n");
+        let about = cell(&about.replace("\n\n", ". "));
         let (name, about) = (command.get_name(), about.trim_end_matches('.'));
         write!(page, "\n## `raft-kv {name}`\n\n{about}.\n").unwrap();
         tables(command, &mut page);
