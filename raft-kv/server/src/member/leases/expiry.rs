@@ -125,8 +125,11 @@ impl<C: Cluster> Leader<C> {
     }
 
     async fn keep_time(&self, ticks: &Notify) {
+        // The first ticks come sooner, so that a very short term counts too.
+        let mut pause = TICK / 8;
         loop {
-            sleep(TICK).await;
+            sleep(pause).await;
+            pause = TICK.min(2 * pause);
             let is_idle = self.clocks.lock().count() == 0;
             if is_idle || self.cluster.confirm(self.tenure.term).await {
                 self.clocks.lock().confirm();

@@ -315,3 +315,22 @@ fn a_lease_ends_if_and_only_if_its_client_could_have_renewed_it_and_did_not() {
         LocalSet::new().block_on(&runtime, async { World::new(seed).run().await });
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_lease_ends_even_if_every_term_is_shorter_than_a_tick() {
+    let elections = async {
+        let (mut world, granted_at) = (World::new(0), Instant::now());
+        let id = LeaseId::MAX;
+        world.apply(&Sender::Member, &api::Command::Grant(id, 1).into());
+        while world.is_alive(id) {
+            assert!(granted_at.elapsed() < Duration::from_secs(10));
+            world.elect().await;
+            for _ in 0..4 {
+                sleep(TICK / 5).await;
+                world.commit();
+            }
+        }
+        assert!(granted_at.elapsed() >= Duration::from_secs(1));
+    };
+    LocalSet::new().run_until(elections).await;
+}
