@@ -118,7 +118,7 @@ pub const MAX_WAITING_LOGINS: usize = 256;
 /// The maximum number of announced members.
 pub const MAX_ANNOUNCED: usize = 64;
 
-/// The number of removed members whose addresses the cluster remembers.
+/// How many addresses of removed members the cluster remembers.
 pub const MAX_REMOVED: usize = 256;
 
 /// The maximum length of the `HOST:PORT` in a peer URL, in bytes: the longest DNS name, and a port.

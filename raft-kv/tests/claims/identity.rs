@@ -275,6 +275,56 @@ async fn a_member_of_a_new_cluster_does_not_join_another_one() {
 }
 
 #[tokio::test]
+async fn a_token_counts_even_if_the_listed_members_do_not_know_it() {
+    let sandbox = Sandbox::new();
+    let mut a = sandbox.plain("a", "--initial-cluster-token live");
+    a.start().await;
+    let mut b = sandbox.plain("b", &format!("--join {}", a.client));
+    b.spawn();
+    until("a read", async || b.all_at(0).await.ok()).await;
+    let mut stranger = sandbox.plain("x", "--initial-cluster-token test");
+    // Until a member is removed, `b` also names the one that it has joined through.
+    let id = add(&b, &stranger.peer, false).await.unwrap();
+    let mut cluster = ClusterClient::new(b.channel());
+    cluster
+        .member_remove(MemberRemoveRequest { id })
+        .await
+        .unwrap();
+    add(&b, &stranger.peer, false).await.unwrap();
+    stranger.add_options(&format!(
+        "--initial-cluster x={},b={}",
+        stranger.peer, b.peer
+    ));
+    stranger.spawn();
+    assert!(!serves(&mut stranger).await);
+    stranger.logged("has another token").await;
+}
+
+#[tokio::test]
+async fn a_member_that_is_removed_after_an_update_stays_out_at_both_urls() {
+    let sandbox = Sandbox::new();
+    let mut members = sandbox.listed("");
+    start_all(&mut members).await;
+    let [a, _b, mut old] = members;
+    let (id, new) = (own_id(&old).await, sandbox.plain("d", ""));
+    let mut cluster = ClusterClient::new(a.channel());
+    let peer_ur_ls = vec![format!("http://{}", new.peer)];
+    let request = pb::MemberUpdateRequest { id, peer_ur_ls };
+    cluster.member_update(request).await.unwrap();
+    cluster
+        .member_remove(MemberRemoveRequest { id })
+        .await
+        .unwrap();
+    old.kill();
+    wipe(&sandbox, "c");
+    for (name, mut member) in [("c", old), ("d", new)] {
+        start_existing(&mut member, name, &[("a", &a)]);
+        assert!(!serves(&mut member).await, "{name}");
+        member.logged("this node's address was removed").await;
+    }
+}
+
+#[tokio::test]
 async fn a_removed_member_stays_out_until_it_is_added_or_told_to_join() {
     let sandbox = Sandbox::new();
     let [mut a, mut b] = ["a", "b"].map(|name| sandbox.plain(name, ""));

@@ -215,7 +215,7 @@ impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
 
     /// Names the cluster. A new node with [initial members](Builder::bootstrap_with) neither founds a
     /// cluster with nodes that have another token, nor joins theirs. The token is not stored, so set
-    /// it at every start. It is not a secret.
+    /// it on every node, at every start. It is not a secret.
     pub fn cluster_token(mut self, token: &str) -> Self {
         self.token = Some(crc32fast::hash(token.as_bytes()));
         self

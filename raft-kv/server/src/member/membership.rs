@@ -86,7 +86,7 @@ async fn update_removed(
         change(&mut members);
         for forgotten in members.drain(..members.len().saturating_sub(MAX_REMOVED)) {
             tracing::warn!(
-                "only {MAX_REMOVED} removed members are remembered: make sure that no member \
+                "only {MAX_REMOVED} removed addresses are remembered: make sure that no member \
                  starts at {}",
                 forgotten.peer_ur_ls.concat()
             );
@@ -302,18 +302,20 @@ pub async fn remove(member: &Member, id: u64) -> Result<(), Status> {
     // nothing about users, and would still carry out the removal. So call `catch_up`, which checks
     // again whether the client needs a token.
     member.catch_up().await?;
-    find(member, id).await?;
+    let listed = find(member, id).await?;
     if let Some(entry) = member.node().roster().remove(&id) {
         // Record the address first, because this member may stop at any point. The record has no
         // effect as long as a member has that address.
-        let leaving = pb::Member {
-            id,
-            peer_ur_ls: vec![entry.address],
-            ..pb::Member::default()
-        };
         update_removed(member, |removed| {
-            removed.retain(|it| it.peer_ur_ls != leaving.peer_ur_ls);
-            removed.push(leaving.clone());
+            // These two differ between `MemberUpdate` and the member's next start.
+            for address in [&entry.address, first_address(&listed.peer_ur_ls)] {
+                removed.retain(|it| it.peer_ur_ls != [address]);
+                removed.push(pb::Member {
+                    id,
+                    peer_ur_ls: vec![address.to_owned()],
+                    ..pb::Member::default()
+                });
+            }
         })
         .await?;
         let removed = if id == member.id() {

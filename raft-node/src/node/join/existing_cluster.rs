@@ -94,10 +94,10 @@ impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
         let Some(view) = findings.view() else {
             return findings;
         };
-        // A member that this node does not list may know that a seat is taken. And the cluster may
-        // expect this node under another name.
+        // A member that this node does not list may know that a seat is taken, or be the only one
+        // with the token. And the cluster may expect this node under another name.
         let mut more = Vec::new();
-        if !view.open_seats.is_empty() {
+        if !view.open_seats.is_empty() || !self.bootstrap_with.is_empty() {
             more.extend(view.roster.values().cloned());
         }
         if !self.bootstrap_with.is_empty() {
