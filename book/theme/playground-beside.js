@@ -19,6 +19,8 @@ const ORIGINAL = "Original engine";
 const SLOW = 1 / 4;
 /** The number of time units in a tick. */
 const TICK = 100;
+/** The most events of one engine that are read aloud. An engine in a loop has thousands in a step. */
+const MAX_ALOUD = 12;
 
 const STYLES = ["playground-live.css", "playground-beside.css"];
 
@@ -200,7 +202,7 @@ class Page {
         }
         if (!isPlaying && !how.isNew) {
             const news = this.sides.map(({ name }, index) => (
-                [name, ...sides[index].told.map(({ text }) => text)]
+                [name, ...sides[index].told.slice(0, MAX_ALOUD).map(({ text }) => text)]
             ));
             write(this.aloud, news.filter(({ length }) => length > 1).flat().join(". "));
         }

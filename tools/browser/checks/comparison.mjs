@@ -11,6 +11,8 @@ const [DAY, NIGHT] = THEMES;
 const VIEWS = [{ width: 1280, theme: DAY }, { width: 1280, theme: NIGHT }, { width: 360, theme: DAY }];
 /** The widest viewport that gets the phone layout, in pixels. */
 const PHONE = 600;
+/** The longest acceptable announcement, in characters. */
+const MAX_ALOUD = 3000;
 
 async function compare(page, { width }, tell) {
     // The diagram above it also has a "Play" button.
@@ -19,7 +21,14 @@ async function compare(page, { width }, tell) {
     const start = page.getByRole('button', { name: 'Compare with the original engine' });
     await start.click();
     await button('Step').click();
-    await button('Step').click();
+    // In some labs, the first step already ends in the failure.
+    if (!await comparison.locator('[role=alert]').textContent()) {
+        await button('Step').click();
+    }
+    const { length } = await comparison.locator('> .aloud').textContent();
+    if (length > MAX_ALOUD) {
+        tell(`a screen reader gets ${length} characters after one step`);
+    }
     await button('Back').click();
     const [changed, original] = await Promise.all(
         (await comparison.locator('.side').all()).map((side) => side.boundingBox()),
