@@ -7,7 +7,7 @@ import { Messages } from "./playground-messages.js";
 import { Player } from "./playground-player.js";
 import { Ring } from "./playground-ring.js";
 import { button, hasFocus, html, keepFocus, svg, write } from "./playground-svg.js";
-import { Words } from "./playground-words.js";
+import { MOST_ALOUD, Words } from "./playground-words.js";
 
 const CHANGED = "With the change";
 const ORIGINAL = "Original engine";
@@ -19,8 +19,6 @@ const ORIGINAL = "Original engine";
 const SLOW = 1 / 4;
 /** The number of time units in a tick. */
 const TICK = 100;
-/** The most events of one engine that are read aloud. An engine in a loop has thousands in a step. */
-const MAX_ALOUD = 12;
 
 const STYLES = ["playground-live.css", "playground-beside.css"];
 
@@ -202,7 +200,7 @@ class Page {
         }
         if (!isPlaying && !how.isNew) {
             const news = this.sides.map(({ name }, index) => (
-                [name, ...sides[index].told.slice(0, MAX_ALOUD).map(({ text }) => text)]
+                [name, ...sides[index].told.slice(-MOST_ALOUD).map(({ text }) => text)]
             ));
             write(this.aloud, news.filter(({ length }) => length > 1).flat().join(". "));
         }

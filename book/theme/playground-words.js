@@ -8,7 +8,7 @@ import { html, write } from "./playground-svg.js";
 /** The maximum number of events in the list. */
 const MOST = 30;
 /** The maximum number of events announced at once. */
-const MOST_ALOUD = 3;
+export const MOST_ALOUD = 3;
 
 export class Words {
     #leader = null;
