@@ -74,7 +74,7 @@ pub struct MemberOptions {
     initial_cluster_state: ClusterState,
 
     /// The name of a new cluster, etcd-cluster by default. With the state `new`, a member with an empty
-    /// directory stays apart from members that run with another token
+    /// directory stays apart from members that have another token
     #[arg(long, value_name = "TOKEN", env = "ETCD_INITIAL_CLUSTER_TOKEN")]
     initial_cluster_token: Option<String>,
 

@@ -275,6 +275,30 @@ async fn a_member_of_a_new_cluster_does_not_join_another_one() {
 }
 
 #[tokio::test]
+async fn members_know_their_token_without_the_flag() {
+    let sandbox = Sandbox::new();
+    let mut founder = sandbox.plain("a", "");
+    let without_token = founder.options.clone();
+    founder.add_options("--initial-cluster-token live");
+    founder.start().await;
+    founder.kill();
+    founder.options = without_token;
+    founder.start().await;
+    let mut joiner = sandbox.plain("b", &format!("--join {}", founder.client));
+    joiner.spawn();
+    own_id(&joiner).await;
+    let mut stranger = sandbox.plain("x", "--initial-cluster-token test");
+    add(&joiner, &stranger.peer, false).await.unwrap();
+    founder.kill();
+
+    let list = format!("x={},b={}", stranger.peer, joiner.peer);
+    stranger.add_options(&format!("--initial-cluster {list}"));
+    stranger.spawn();
+    stranger.logged("has another token").await;
+    assert!(!serves(&mut stranger).await);
+}
+
+#[tokio::test]
 async fn a_token_counts_even_if_the_listed_members_do_not_know_it() {
     let sandbox = Sandbox::new();
     let mut a = sandbox.plain("a", "--initial-cluster-token live");
@@ -282,6 +306,11 @@ async fn a_token_counts_even_if_the_listed_members_do_not_know_it() {
     let mut b = sandbox.plain("b", &format!("--join {}", a.client));
     b.spawn();
     until("a read", async || b.all_at(0).await.ok()).await;
+    // Like a member that has joined with an older release.
+    b.kill();
+    fs::remove_file(sandbox.path("b.etcd/cluster-token")).unwrap();
+    b.spawn();
+    own_id(&b).await;
     let mut stranger = sandbox.plain("x", "--initial-cluster-token test");
     // Until a member is removed, `b` also names the one that it has joined through.
     let id = add(&b, &stranger.peer, false).await.unwrap();

@@ -164,6 +164,11 @@ impl Findings {
         self.views.iter().max_by_key(|view| view.applied)
     }
 
+    /// The token of one of the members.
+    pub(super) fn token(&self) -> Option<u32> {
+        self.views.iter().find_map(|view| view.token)
+    }
+
     /// The nodes that any member has heard from.
     pub(super) fn known(&self) -> impl Iterator<Item = &(NodeId, String)> {
         self.peers.values().flatten()

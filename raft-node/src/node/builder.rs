@@ -214,8 +214,10 @@ impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
     }
 
     /// Names the cluster. A new node with [initial members](Builder::bootstrap_with) neither founds a
-    /// cluster with nodes that have another token, nor joins theirs. The token is not stored, so set
-    /// it on every node, at every start. It is not a secret.
+    /// cluster with nodes that have another token, nor joins theirs. It is not a secret.
+    ///
+    /// Without this call, a node keeps the token that it last had, and a new one adopts that of its
+    /// peers.
     pub fn cluster_token(mut self, token: &str) -> Self {
         self.token = Some(crc32fast::hash(token.as_bytes()));
         self

@@ -23,7 +23,7 @@ use crate::machine::Machine;
 use crate::replica::Member;
 use crate::store::charter::{Ballots, Charter};
 use crate::store::open::{OpenStores, Stores};
-use crate::store::{PeerStore, Stable, StableStore, StoreError};
+use crate::store::{PeerStore, Stable, StableStore, StoreError, token};
 use crate::transport::{
     Claims, Local, LocalVersions, NO_ADDRESS, Phase, Starting, Traffic, Transport,
 };
@@ -313,7 +313,7 @@ impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
         core.lead_if_alone(&applying.members().conf_state)
             .map_err(failed)?;
         let policy = Policy {
-            token: self.token,
+            token: token::resolve(&RealDirectory::existing(&self.directory), self.token),
             listed: self.listed(),
             seats,
             charter: ballots.chosen(local.cluster),

@@ -1,20 +1,21 @@
 //! What the initial members of a cluster agree on before it exists, and the file that holds it.
 
 use std::collections::BTreeMap;
-use std::io;
 
 use raft_kernel::NodeId;
 use serde::{Deserialize, Serialize};
 
 use super::StoreError;
-use crate::codec;
-use crate::disk::{self, DataFile, Directory};
+use super::value_file::ValueFile;
+use crate::disk::Directory;
 
-pub(super) const NAME: &str = "charter";
-pub(super) const UNFINISHED: &str = "charter.tmp";
-
-/// Begins the file, and includes its version. [`Ballots`] and a checksum follow.
-const MAGIC: [u8; 8] = *b"RSRCHRT1";
+/// Holds the [`Ballots`].
+pub(super) const FILE: ValueFile = ValueFile {
+    name: "charter",
+    unfinished: "charter.tmp",
+    magic: *b"RSRCHRT1",
+    remedy: "Start this node with an empty directory",
+};
 
 /// The id and the first voters of a cluster.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -65,56 +66,24 @@ impl Ballots {
 
     /// Reads the file, which need not exist.
     pub(crate) fn load(directory: &impl Directory) -> Result<Self, StoreError> {
-        let read = || {
-            let file = match directory.open(NAME) {
-                Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Self::default()),
-                file => file?,
-            };
-            let length = usize::try_from(file.length()?).unwrap_or(usize::MAX);
-            let mut bytes = vec![0; length.min(2 * codec::MAX_VALUE)];
-            file.read_at(&mut bytes, 0)?;
-            Self::decode(&bytes).ok_or_else(|| {
-                io::Error::other("the file is damaged. Start this node with an empty directory")
-            })
-        };
-        read().map_err(|error| StoreError::file(directory, "read", NAME, &error))
-    }
-
-    fn decode(bytes: &[u8]) -> Option<Self> {
-        let (content, checksum) = bytes.split_last_chunk()?;
-        if crc32fast::hash(content) != u32::from_le_bytes(*checksum) {
-            return None;
-        }
-        codec::decode(content.strip_prefix(&MAGIC)?).ok()
+        FILE.load(directory).map(Option::unwrap_or_default)
     }
 
     /// Replaces the file, and returns once the new one would survive a power failure.
     pub(crate) fn save(&self, directory: &impl Directory) -> Result<(), StoreError> {
-        disk::discard(directory, UNFINISHED);
-        let write = || {
-            let mut bytes = MAGIC.to_vec();
-            let encoded = codec::encode_into(self, &mut bytes);
-            encoded.map_err(|_| io::Error::other("there are too many initial members"))?;
-            bytes.extend(crc32fast::hash(&bytes).to_le_bytes());
-            let file = directory.create(UNFINISHED, 0)?;
-            file.write_at(&bytes, 0)?;
-            file.sync()?;
-            directory.rename(UNFINISHED, NAME)?;
-            directory.sync_names()
-        };
-        write().map_err(|error| StoreError::file(directory, "write", NAME, &error))
+        FILE.save(directory, self)
     }
 
     /// Removes the file, if there is one.
     pub(crate) fn remove(directory: &impl Directory) -> Result<(), StoreError> {
-        disk::discard(directory, UNFINISHED);
-        disk::remove_if_there(directory, NAME).map_err(StoreError::new)
+        FILE.remove(directory)
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::disk::DataFile;
     use crate::testing::{Fate, SimulatedDirectory};
 
     #[test]
@@ -128,13 +97,13 @@ mod tests {
         let directory = directory.after_crash(Fate::Lost);
         assert_eq!(Ballots::load(&directory).ok(), Some(ballots));
 
-        let (file, mut bytes) = (directory.open(NAME).expect("it exists"), [0; 100]);
+        let (file, mut bytes) = (directory.open(FILE.name).expect("it exists"), [0; 100]);
         let length = file.read_at(&mut bytes, 0).expect("the disk works");
         for at in 0..length {
             let mut changed = bytes[..length].to_vec();
             changed[at] ^= 1;
             for damaged in [changed, bytes[..at].to_vec()] {
-                directory.write(NAME, damaged);
+                directory.write(FILE.name, damaged);
                 assert!(Ballots::load(&directory).is_err(), "byte {at}");
             }
         }

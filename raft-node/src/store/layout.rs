@@ -3,7 +3,7 @@
 
 use std::path::Path;
 
-use super::{charter, peers, stable};
+use super::{charter, peers, stable, token};
 
 /// The name of the file with a node's identity and vote. The node writes no data before it.
 pub const IDENTITY: &str = stable::NAME;
@@ -28,6 +28,7 @@ pub fn is_data(name: &str) -> bool {
     matches!(
         name,
         peers::NAME | peers::INITIAL_NAME | peers::UNFINISHED | "snapshot.tmp" | "receiving.tmp"
-    ) || matches!(name, charter::NAME | charter::UNFINISHED)
+    ) || charter::FILE.has_name(name)
+        || token::FILE.has_name(name)
         || name.ends_with(".snapshot")
 }

@@ -21,6 +21,7 @@
 //! | `*.snapshot` | the newest snapshot, which the node loads at startup and sends to new members. If the state machine keeps its own state, this file exists only while another node needs it |
 //! | `vote` | the node's identity, term and vote |
 //! | `charter`, `initial-members.txt` | the id and the first voters of a cluster that began with a list of members |
+//! | `cluster-token` | the checksum of the [cluster's token](crate::Builder::cluster_token), if it has one |
 //! | `peers.txt` | the addresses of the members; you can edit it while the node is stopped |
 //! | `other-cluster.txt` | exists only after the node has refused to run: the peers that belonged to another cluster. The node does not start while they are silent |
 //! | `types` | describes the types of a `StateMachine`, so that a changed program does not misread data of version 1. It may hold [some commands](crate::upgrades#version-1) as examples |
@@ -66,6 +67,8 @@ pub(crate) mod open;
 mod peers;
 mod snapshots;
 mod stable;
+pub(crate) mod token;
+mod value_file;
 
 pub use error::StoreError;
 pub use log::{LogReader, LogStore};

@@ -72,8 +72,11 @@ impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
         for address in findings.peers.keys().filter(|it| !findings.is_unaware(it)) {
             match self.join_through(address, member).await? {
                 Ok(place) => {
-                    let charter = findings.charter.clone();
-                    return Ok(Some(Place { charter, ..place }));
+                    return Ok(Some(Place {
+                        charter: findings.charter.clone(),
+                        token: findings.token(),
+                        ..place
+                    }));
                 }
                 Err(why) => progress.cannot_join(address, &why),
             }
@@ -185,6 +188,7 @@ impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
                     contacts: members,
                     seats: Seats::new(),
                     charter: None,
+                    token: None,
                 }),
                 Ok(Reply::Join(JoinAnswer::Refused(why))) | Err(NoConnection::Refused(why)) => {
                     return Err(refused(address, &why));
@@ -213,6 +217,7 @@ fn seat_in(cluster: u64, (id, member): (NodeId, &Member), findings: Findings) ->
     contacts.extend(findings.known().cloned());
     contacts.push((id, member.address.clone()));
     contacts.retain(|(id, address)| *id != 0 && is_address(address));
+    let token = findings.token();
     // If no initial member has answered, the leader sends the first entries.
     let mut seats = findings.views.into_iter().map(|view| view.seats);
     let seats =
@@ -223,5 +228,6 @@ fn seat_in(cluster: u64, (id, member): (NodeId, &Member), findings: Findings) ->
         contacts,
         seats: seats.unwrap_or_default(),
         charter: findings.charter,
+        token,
     }
 }

@@ -21,7 +21,7 @@ use crate::machine::Machine;
 use crate::replica::Member;
 use crate::store::charter::{Ballots, Charter};
 use crate::store::open::Stores;
-use crate::store::{Identity, Stable};
+use crate::store::{Identity, Stable, token};
 use crate::transport::{
     FoundingRequest, Hello, NoConnection, Peer, Phase, Proposal, Question, Survey, Transport,
     survey,
@@ -50,6 +50,8 @@ struct Place {
     contacts: Contacts,
     seats: Seats,
     charter: Option<Charter>,
+    /// The token of the members that have admitted the node.
+    token: Option<u32>,
 }
 
 /// What a new node remembers from one round of questions to the next.
@@ -141,7 +143,7 @@ impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
             // Older releases leave this file behind when they remove a node.
             Ballots::remove(&directory).map_err(unusable)?;
         }
-        let consent = Consent::new((stable, directory), saved, phase)?;
+        let consent = Consent::new((stable, directory.clone()), saved, phase)?;
         let mut progress = Progress::default();
         let finding = self.find_cluster(&consent, member, &mut progress);
         let found = tokio::select! {
@@ -156,6 +158,7 @@ impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
         if let Some(charter) = place.charter {
             consent.learn(charter)?;
         }
+        token::replace(&directory, self.token.or(place.token)).map_err(unusable)?;
         save_seats(&self.directory, &place.seats).map_err(unusable)?;
         let identity = Identity {
             cluster: place.cluster,

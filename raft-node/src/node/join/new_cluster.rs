@@ -31,6 +31,8 @@ struct Attendance {
     followers: usize,
     /// The peers that are not running, or are meant for another cluster.
     silent: Vec<String>,
+    /// The token of one of the voters.
+    token: Option<u32>,
 }
 
 impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
@@ -71,6 +73,7 @@ impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
                 contacts: Vec::new(),
                 seats: Seats::new(),
                 charter: None,
+                token: present.token,
             }));
         };
         // A node without a seat only answers the others, and joins once they have a leader.
@@ -92,6 +95,7 @@ impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
             contacts: Vec::new(),
             seats: charter.seats.clone(),
             charter: Some(charter),
+            token: present.token,
         }))
     }
 
@@ -118,9 +122,12 @@ impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
                         progress.warn(address, format!("{address} has another cluster token"));
                         present.silent.push(address.clone());
                     }
-                    Some(Reply::Preferences(its)) if its.takes_seat => {
+                    Some(Reply::Preferences(its)) => {
+                        present.token = present.token.or(its.token);
                         present.voters.push(address.clone());
-                        if let Some(Reply::Ballots(its)) = asking(&READ_CHARTER).await.ok()? {
+                        if its.takes_seat
+                            && let Some(Reply::Ballots(its)) = asking(&READ_CHARTER).await.ok()?
+                        {
                             present.acceptors.push(address.clone());
                             present.ballots.extend(its);
                         }
