@@ -2,6 +2,7 @@
 #![cfg(unix)]
 
 mod access;
+mod admission;
 mod backups;
 mod certificates;
 mod connections;
