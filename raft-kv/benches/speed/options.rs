@@ -12,7 +12,7 @@ const OLDEST_ETCD: [u32; 3] = [3, 5, 30];
 
 /// Compares three members of raft-kv with three members of etcd, and prints a table as CSV.
 ///
-/// A full run takes about ten minutes, and needs 10 GB of disk space and 8 GB of memory.
+/// A full run takes about 20 minutes, and needs 10 GB of disk space and 8 GB of memory.
 #[derive(Parser)]
 #[command(bin_name = "cargo bench --profile dist -p raft-kv --bench speed --")]
 pub(crate) struct Options {
