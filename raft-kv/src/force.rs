@@ -81,6 +81,7 @@ pub(crate) fn prepare(settings: &Settings, is_forced: bool) -> Result<Vec<String
         let file = scratch.join("backup");
         backup::salvage(directory, &file, scratch)?;
         let summary = backup::restore(&file, member, Some(0), scratch)?;
+        copy_token(directory, member)?;
         write_marker(member, &peers).map(|()| summary)
     });
     let summary = built.map_err(failed)?;
@@ -98,6 +99,16 @@ pub(crate) fn remember(directory: &Path) -> Result<(), ForceError> {
         return Ok(());
     }
     write_marker(directory, &[]).map_err(|error| ForceError::Failed(directory.to_owned(), error))
+}
+
+fn copy_token(from: &Path, to: &Path) -> io::Result<()> {
+    let mut token = match File::open(from.join(layout::TOKEN)) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
+        token => token?,
+    };
+    let mut copy = File::create(to.join(layout::TOKEN))?;
+    io::copy(&mut token, &mut copy)?;
+    copy.sync_all()
 }
 
 fn write_marker(directory: &Path, peers: &[String]) -> io::Result<()> {

@@ -97,7 +97,8 @@ async fn members_know_their_token_without_the_flag() {
     founder.add_options("--initial-cluster-token live");
     founder.start().await;
     founder.kill();
-    founder.options = without_token;
+    // A forced cluster keeps the token too.
+    founder.options = format!("{without_token} --force-new-cluster");
     founder.start().await;
     let mut joiner = sandbox.plain("b", &format!("--join {}", founder.client));
     joiner.spawn();
@@ -144,6 +145,44 @@ async fn a_token_counts_even_if_the_listed_members_do_not_know_it() {
     stranger.logged("has another token").await;
 }
 
+/// Gives the member `id` the address `peer`.
+async fn update(at: &Member, id: u64, peer: &str) {
+    let peer_ur_ls = vec![format!("http://{peer}")];
+    let request = pb::MemberUpdateRequest { id, peer_ur_ls };
+    let mut cluster = ClusterClient::new(at.channel());
+    cluster.member_update(request).await.unwrap();
+}
+
+#[tokio::test]
+async fn a_member_that_moves_without_its_directory_replaces_its_former_self() {
+    for state in ["existing", "new"] {
+        let sandbox = Sandbox::new();
+        let mut members = sandbox.listed("");
+        start_all(&mut members).await;
+        assert_one_cluster(&members, 0).await;
+        let [a, mut b, mut old] = members;
+        let mut new = sandbox.plain("d", &format!("--initial-cluster-state {state}"));
+        let id = own_id(&old).await;
+        update(&a, id, &new.peer).await;
+        // After a read, these members know of the update too.
+        tokio::join!(own_id(&b), own_id(&old));
+        new.add_options(&format!(
+            "--initial-cluster a={},b={},d={}",
+            a.peer, b.peer, new.peer
+        ));
+        new.spawn();
+        new.logged("and is running").await;
+        old.kill();
+        assert!(serves(&mut new).await, "{state}");
+        until("three members", async || {
+            (list(&a).await.len() == 3).then_some(())
+        })
+        .await;
+        b.kill();
+        assert_ne!(own_id(&new).await, id);
+    }
+}
+
 #[tokio::test]
 async fn a_member_that_is_removed_after_an_update_stays_out_at_both_urls() {
     let sandbox = Sandbox::new();
@@ -151,11 +190,8 @@ async fn a_member_that_is_removed_after_an_update_stays_out_at_both_urls() {
     start_all(&mut members).await;
     let [a, _b, mut old] = members;
     let (id, new) = (own_id(&old).await, sandbox.plain("d", ""));
-    let mut cluster = ClusterClient::new(a.channel());
-    let peer_ur_ls = vec![format!("http://{}", new.peer)];
-    let request = pb::MemberUpdateRequest { id, peer_ur_ls };
-    cluster.member_update(request).await.unwrap();
-    cluster
+    update(&a, id, &new.peer).await;
+    ClusterClient::new(a.channel())
         .member_remove(MemberRemoveRequest { id })
         .await
         .unwrap();

@@ -33,6 +33,9 @@ pub(super) type Seats = BTreeMap<NodeId, String>;
 /// See [`Builder::removed_addresses`](super::Builder::removed_addresses).
 pub(super) type Removed = dyn Fn() -> Option<Vec<String>> + Send + Sync;
 
+/// See [`Builder::planned_moves`](super::Builder::planned_moves).
+pub(super) type Moves = dyn Fn(&str) -> Option<String> + Send + Sync;
+
 fn seat_file(directory: &Path) -> Result<PeerFile<RealDirectory>, StoreError> {
     let directory = RealDirectory::open(directory).map_err(StoreError::new)?;
     Ok(PeerFile::initial_members(directory))
@@ -83,11 +86,20 @@ pub(super) struct Policy {
     pub(super) seats: Seats,
     pub(super) charter: Option<Charter>,
     pub(super) removed: Option<Arc<Removed>>,
+    pub(super) moves: Option<Arc<Moves>>,
     /// The commit index when the node started.
     pub(super) replay_to: Index,
 }
 
 impl Policy {
+    /// The members that are about to move, with their new addresses.
+    pub(super) fn planned_moves(&self, shared: &SharedState) -> Vec<(NodeId, String)> {
+        let members = shared.members.iter();
+        members
+            .filter_map(|(id, it)| Some((*id, self.moves.as_ref()?(&it.address)?)))
+            .collect()
+    }
+
     /// Returns `None` while the member replays its log, or has yet to receive it.
     pub(super) fn view(&self, shared: &SharedState, applied: Index) -> Option<View> {
         if applied < self.replay_to || shared.members.is_empty() {
@@ -100,17 +112,23 @@ impl Policy {
         // the listed nodes, but only until a member leaves, because that member may still be listed.
         let is_growing = roster.len() as u64 == shared.highest_id;
         let ids = roster.keys().copied();
+        let mut awaited: Vec<_> = self.listed.iter().filter(|_| is_growing).cloned().collect();
+        let mut removed = match &self.removed {
+            Some(removed) => removed()?,
+            None => Vec::new(),
+        };
+        for (_, address) in self.planned_moves(shared) {
+            removed.retain(|it| *it != address);
+            awaited.push(address);
+        }
         Some(View {
             applied,
             token: self.token,
             open_seats: ids.filter(|id| shared.is_open_seat(*id)).collect(),
             roster,
             seats: self.seats.clone(),
-            awaited: self.listed.iter().filter(|_| is_growing).cloned().collect(),
-            removed: match &self.removed {
-                Some(removed) => removed()?,
-                None => Vec::new(),
-            },
+            awaited,
+            removed,
         })
     }
 }
@@ -164,9 +182,10 @@ impl Findings {
         self.views.iter().max_by_key(|view| view.applied)
     }
 
-    /// The token of one of the members.
+    /// The most common token among the members.
     pub(super) fn token(&self) -> Option<u32> {
-        self.views.iter().find_map(|view| view.token)
+        let tokens = || self.views.iter().filter_map(|view| view.token);
+        tokens().max_by_key(|token| tokens().filter(|it| it == token).count())
     }
 
     /// The nodes that any member has heard from.
@@ -240,5 +259,29 @@ impl Findings {
             return Verdict::StayOut(UNEXPECTED);
         }
         Verdict::Ask
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_new_node_adopts_the_most_common_token() {
+        let view = |token| View {
+            token,
+            ..View::default()
+        };
+        let views = [Some(1), None, Some(2), None, Some(2), None, Some(3)]
+            .map(view)
+            .into();
+        assert_eq!(
+            Findings {
+                views,
+                ..Findings::default()
+            }
+            .token(),
+            Some(2)
+        );
     }
 }

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use raft_kernel::NodeId;
 
-use super::admission::{Intent, Removed};
+use super::admission::{Intent, Moves, Removed};
 use crate::divergence::OnDivergence;
 use crate::machine::Machine;
 use crate::store::open::{Files, Stores};
@@ -54,6 +54,7 @@ pub struct Builder<M, T = Tcp, S = Files> {
     joins_automatically: bool,
     allows_seats: bool,
     pub(super) removed: AssertUnwindSafe<Option<Arc<Removed>>>,
+    pub(super) moves: AssertUnwindSafe<Option<Arc<Moves>>>,
     pub(super) replace: Option<NodeId>,
     pub(super) asks_for_vote: bool,
     pub(super) tick: Duration,
@@ -83,6 +84,7 @@ impl<M: Machine> Builder<M> {
             joins_automatically: false,
             allows_seats: true,
             removed: AssertUnwindSafe(None),
+            moves: AssertUnwindSafe(None),
             replace: None,
             asks_for_vote: true,
             tick: Duration::from_millis(100),
@@ -142,6 +144,7 @@ impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
             joins_automatically: self.joins_automatically,
             allows_seats: self.allows_seats,
             removed: self.removed,
+            moves: self.moves,
             replace: self.replace,
             asks_for_vote: self.asks_for_vote,
             tick: self.tick,
@@ -242,6 +245,18 @@ impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
         removed: impl Fn() -> Option<Vec<String>> + Send + Sync + 'static,
     ) -> Self {
         self.removed = AssertUnwindSafe(Some(Arc::new(removed)));
+        self
+    }
+
+    /// Tells the node where members are about to move. `moves` maps a member's address to its new
+    /// one, and must not block. The cluster expects that member at both, so a node that starts at
+    /// either with an empty directory replaces it. Keep the moves in the state machine, so that all
+    /// members agree. A member that keeps its directory can move without this.
+    pub fn planned_moves(
+        mut self,
+        moves: impl Fn(&str) -> Option<String> + Send + Sync + 'static,
+    ) -> Self {
+        self.moves = AssertUnwindSafe(Some(Arc::new(moves)));
         self
     }
 

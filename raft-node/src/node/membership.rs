@@ -276,10 +276,12 @@ impl Membership {
         .await
     }
 
-    /// Publishes the address of any member that moved to the address of `joiner`, and stopped before
-    /// it could publish that itself. Otherwise the joiner would not recognize its former self.
+    /// Publishes the address of any member that has moved or was to move to the address of `joiner`,
+    /// and has stopped. Otherwise the joiner would not recognize its former self.
     async fn record_moves_to(&self, joiner: &Member) -> Result<(), Error> {
-        for (id, address) in self.addresses().await {
+        let mut moves = self.addresses().await;
+        moves.extend(self.planned_moves());
+        for (id, address) in moves {
             let known = self.shared.borrow().members.get(&id).cloned();
             if let Some(known) = known
                 && address == joiner.address
@@ -290,6 +292,12 @@ impl Membership {
             }
         }
         Ok(())
+    }
+
+    fn planned_moves(&self) -> Vec<(NodeId, String)> {
+        // The application's function must not run while the state is borrowed.
+        let shared = self.shared.borrow().clone();
+        self.policy.planned_moves(&shared)
     }
 
     /// Removes a member. Unless `anyway` is set, fails if the remaining voters would have no
@@ -406,7 +414,9 @@ impl Host for Membership {
     }
 
     async fn join(&self, request: JoinRequest) -> JoinAnswer {
-        let others = self.shared.borrow().at_address_of(&request.member);
+        let mut others = self.shared.borrow().at_address_of(&request.member);
+        let moves = self.planned_moves().into_iter();
+        others.extend(moves.filter_map(|(id, to)| (to == request.member.address).then_some(id)));
         // A member also sends this request, to find out whether it was removed. It names its id.
         if request.id.is_none() && !others.is_empty() {
             let reachable = self.reachable().await;

@@ -318,6 +318,7 @@ impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
             seats,
             charter: ballots.chosen(local.cluster),
             removed: self.removed.0.clone(),
+            moves: self.moves.0.clone(),
             replay_to: core.status().hard_state.commit,
         };
         let opened = Opened {

@@ -8,6 +8,9 @@ use super::{charter, peers, stable, token};
 /// The name of the file with a node's identity and vote. The node writes no data before it.
 pub const IDENTITY: &str = stable::NAME;
 
+/// The name of the file with the [cluster's token](crate::Builder::cluster_token). It need not exist.
+pub const TOKEN: &str = token::FILE.name;
+
 /// Whether the node in `directory` already belongs to a cluster.
 pub fn has_joined(directory: &Path) -> bool {
     directory.join(peers::NAME).exists()

@@ -184,7 +184,7 @@ pub(crate) struct View {
     pub(crate) open_seats: Vec<NodeId>,
     /// The initial members, if this member is one of them.
     pub(crate) seats: BTreeMap<NodeId, String>,
-    /// Addresses at which initial members without a seat are expected.
+    /// Addresses at which initial members without a seat, or members that move, are expected.
     pub(crate) awaited: Vec<String>,
     /// The addresses of the members that an operator has removed.
     pub(crate) removed: Vec<String>,

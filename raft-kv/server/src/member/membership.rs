@@ -15,6 +15,7 @@ use prost::Message;
 use raft_node::{Error, Promotion, Reason, address};
 use tonic::Status;
 
+pub(crate) use super::peer_urls::updated_address;
 pub use super::peer_urls::updated_addresses;
 use super::peer_urls::{self, address_of};
 use crate::errors;

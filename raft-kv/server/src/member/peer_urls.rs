@@ -12,6 +12,7 @@ use tonic::Status;
 
 use crate::formats::PEER_URLS_RECORD;
 use crate::member::Member;
+use crate::state::Records;
 
 #[derive(Clone, Serialize, Deserialize)]
 pub(super) struct PeerUrl {
@@ -98,10 +99,13 @@ async fn change(member: &Member, edit: impl Fn(&mut BTreeMap<u64, PeerUrl>)) -> 
 /// `MemberUpdate` has given it, if they differ. A transport should try both.
 pub fn updated_addresses(member: &Member) -> impl Fn(&str) -> Option<String> + use<> {
     let (records, cluster) = (member.shared.records.clone(), member.node().cluster());
-    move |address| {
-        let all = decode(records.borrow().get(PEER_URLS_RECORD), cluster);
-        let newest = all.values().rfind(|it| address_of(&it.own) == address)?;
-        let updated = address_of(newest.updated.as_ref()?);
-        (updated != address).then(|| updated.to_owned())
-    }
+    move |address| updated_address(&records.borrow(), cluster, address)
+}
+
+/// The address that `MemberUpdate` has given to the member at `address`, if the two differ.
+pub(crate) fn updated_address(records: &Records, cluster: u64, address: &str) -> Option<String> {
+    let all = decode(records.get(PEER_URLS_RECORD), cluster);
+    let newest = all.values().rfind(|it| address_of(&it.own) == address)?;
+    let updated = address_of(newest.updated.as_ref()?);
+    (updated != address).then(|| updated.to_owned())
 }

@@ -201,6 +201,11 @@ async fn start_node<T: Transport>(
         let (records, cluster) = source.get()?;
         Some(membership::removed_addresses(&records.borrow(), *cluster))
     });
+    let source = Arc::clone(&running);
+    node = node.planned_moves(move |address| {
+        let (records, cluster) = source.get()?;
+        membership::updated_address(&records.borrow(), *cluster, address)
+    });
     let node = runtime::attach(configure(node).start()).await??;
     let records = node.read_stale(State::records).await?;
     running.get_or_init(|| (records, node.cluster()));
