@@ -4,6 +4,7 @@
 //! split the cluster at the next restart: so it acts only at the first start that has it. If it is
 //! set on every host, each would create a cluster: so it refuses to act while a former peer runs.
 
+use std::collections::BTreeSet;
 use std::fs::{self, File};
 use std::io::{self, Write};
 use std::net::{TcpStream, ToSocketAddrs};
@@ -33,8 +34,8 @@ pub enum ForceError {
     #[error(
         "refusing --force-new-cluster: the member at {0} is running, so there would be two \
          clusters. Stop all other members, and pass the flag to one member only. The others then \
-         join it with empty directories. If the address belongs to something else now, delete its \
-         line in peers.txt"
+         join it with empty directories. If the address belongs to something else now, delete it \
+         from peers.txt and --initial-cluster"
     )]
     PeerRuns(String),
     /// This directory cannot be converted.
@@ -73,7 +74,9 @@ pub(crate) fn prepare(settings: &Settings, is_forced: bool) -> Result<Vec<String
         let why = format!("cannot listen at {}: {error}", settings.peers);
         failed(io::Error::new(error.kind(), why))
     })?;
-    if let Some(peer) = peers.iter().find(|peer| is_listening(peer)) {
+    // The options may name a member that has joined or moved while this one was down.
+    let others: BTreeSet<&String> = peers.iter().chain(listed_peers(settings)).collect();
+    if let Some(peer) = others.into_iter().find(|peer| is_listening(peer)) {
         return Err(ForceError::PeerRuns(peer.clone()));
     }
     tracing::info!("copying the data for a new cluster");
@@ -125,6 +128,15 @@ fn former_peers(settings: &Settings) -> io::Result<Vec<String>> {
     let own = settings.advertised.as_ref().unwrap_or(&settings.peers);
     peers.retain(|id, address| saved.is_none_or(|it| it.identity.node != *id) && address != own);
     Ok(peers.into_values().collect())
+}
+
+/// The other members in `--initial-cluster`.
+fn listed_peers(settings: &Settings) -> &[String] {
+    if settings.create_with.is_empty() {
+        &settings.join
+    } else {
+        &settings.create_with
+    }
 }
 
 fn is_listening(address: &str) -> bool {

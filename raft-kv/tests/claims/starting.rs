@@ -378,3 +378,18 @@ async fn a_new_cluster_is_forced_once_although_every_host_keeps_the_flag() {
         assert_eq!((all.count, all.header.unwrap().cluster_id), (3, cluster));
     }
 }
+
+#[tokio::test]
+async fn forcing_is_refused_while_a_member_runs_that_only_the_options_name() {
+    let sandbox = Sandbox::new();
+    let mut a = sandbox.member("a", "").await;
+    let b = sandbox.member("b", "").await;
+    a.kill();
+    let options = format!("{} --initial-cluster a={},b={}", a.options, a.peer, b.peer);
+    for state in ["new", "existing"] {
+        a.options = format!("{options} --initial-cluster-state {state} --force-new-cluster");
+        assert_eq!(refused(&mut a).await, Some(1));
+        assert!(!sandbox.path("a.etcd/before-force-new-cluster").exists());
+        a.logged(&format!("{} is running", b.peer)).await;
+    }
+}
