@@ -184,6 +184,61 @@ async fn a_member_that_moves_without_its_directory_replaces_its_former_self() {
 }
 
 #[tokio::test]
+async fn a_member_that_has_missed_an_update_still_replaces_the_moved_member() {
+    let sandbox = Sandbox::new();
+    let mut members = sandbox.listed("");
+    start_all(&mut members).await;
+    assert_one_cluster(&members, 0).await;
+    let [mut a, mut lagging, mut old] = members;
+    let mut new = sandbox.plain("d", "");
+    lagging.kill();
+    // A read succeeds once there is a leader again.
+    own_id(&a).await;
+    update(&a, own_id(&old).await, &new.peer).await;
+    old.kill();
+    a.kill();
+    lagging.spawn();
+    start_existing(&mut new, "d", &[("b", &lagging)]);
+    // From now on, a request to join waits at a member that has no leader.
+    new.logged("cannot join").await;
+    a.spawn();
+    assert!(serves(&mut new).await);
+    a.tolerates(1.0).await;
+}
+
+#[tokio::test]
+async fn a_voter_at_the_url_of_a_learner_votes_again_after_losing_its_directory() {
+    for has_run in [false, true] {
+        let sandbox = Sandbox::new();
+        let mut members = sandbox.listed("");
+        start_all(&mut members).await;
+        assert_one_cluster(&members, 0).await;
+        let [a, b, mut old] = members;
+        let mut new = sandbox.plain("d", "--initial-cluster-state existing");
+        new.add_options(&format!("--initial-cluster a={},d={}", a.peer, new.peer));
+        add(&a, &new.peer, true).await.unwrap();
+        if has_run {
+            new.start().await;
+            new.kill();
+            wipe(&sandbox, "d");
+        }
+        old.kill();
+        fs::rename(sandbox.path("c.etcd"), sandbox.path("d.etcd")).unwrap();
+        new.start().await;
+        new.kill();
+        wipe(&sandbox, "d");
+        new.spawn();
+        let mut voters = [
+            (own_id(&a).await, "a", false),
+            (own_id(&b).await, "b", false),
+            (5, "d", false),
+        ];
+        voters.sort_unstable();
+        lists(&a, &voters).await;
+    }
+}
+
+#[tokio::test]
 async fn a_member_that_is_removed_after_an_update_stays_out_at_both_urls() {
     let sandbox = Sandbox::new();
     let mut members = sandbox.listed("");

@@ -208,6 +208,7 @@ where
             Control::Replication(answer) => {
                 let _ = answer.send(Replication::of(&self.core.status()));
             }
+            Control::CatchUp(answer) => self.core.read(Read::CatchUp(answer), self.patience),
             Control::Transfer(to) => self.core.transfer(to)?,
             Control::Status(answer) => {
                 let _ = answer.send(self.status());

@@ -37,6 +37,8 @@ pub(super) enum Control {
     ChangeIf(Box<Replication>, ConfChange, oneshot::Sender<bool>),
     /// Return what a leader knows about the members.
     Replication(oneshot::Sender<Option<Replication>>),
+    /// Answer once this node has applied all entries that are committed now.
+    CatchUp(oneshot::Sender<Result<(), Error>>),
     /// Transfer leadership.
     Transfer(NodeId),
     /// Return the status.
@@ -101,6 +103,18 @@ impl SharedState {
         let mut others = self.at_address_of(member);
         others.retain(|other| self.admissions.held.contains(other));
         others
+    }
+
+    /// Whether a voter other than `member` has its address.
+    fn has_voter_at_address_of(&self, member: &Member) -> bool {
+        let others = self.at_address_of(member);
+        others.iter().any(|id| self.conf_state.voters.contains(id))
+    }
+
+    /// The id of the member that has the directory of `member`.
+    fn id_of(&self, member: &Member) -> Option<NodeId> {
+        let mut known = self.members.iter();
+        known.find_map(|(id, it)| (it.incarnation == member.incarnation).then_some(*id))
     }
 
     /// Whether a change in progress removes node `id` from the voters. The node must not request
@@ -183,17 +197,17 @@ impl Membership {
             if !request.member.has_address() {
                 return Err(NO_ADDRESS.to_owned());
             }
-            let known = shared.members.iter();
-            let known =
-                known.filter(|(_, member)| member.incarnation == request.member.incarnation);
-            if let Some((id, member)) = known.into_iter().next() {
-                given = *id;
+            if let Some(id) = shared.id_of(&request.member) {
+                given = id;
                 // The node is already a member, but its address may have changed.
-                let moved = *member != request.member;
-                return Ok(moved.then(|| change_with_member(Change::Update(*id), &request.member)));
+                let moved = shared.members.get(&id) != Some(&request.member);
+                return Ok(moved.then(|| change_with_member(Change::Update(id), &request.member)));
             }
             let admissions = &shared.admissions;
+            // A voter may have moved to a learner's address. Its vote must not be lost.
+            let replaces_voter = shared.has_voter_at_address_of(&request.member);
             let reserved = admissions.reserved_at(&request.member.address);
+            let reserved = reserved.filter(|_| !replaces_voter);
             // Another node may have voted from this seat.
             let reserved =
                 reserved.filter(|id| !(shared.is_open_seat(*id) && heard.contains_key(id)));
@@ -218,7 +232,8 @@ impl Membership {
                 ));
             }
             // A held learner must not become a voter by losing its directory.
-            let context = if shared.held_at_address_of(&request.member).is_empty() {
+            let context = if replaces_voter || shared.held_at_address_of(&request.member).is_empty()
+            {
                 request.member.context()
             } else {
                 Admission::Held(request.member.clone()).context()
@@ -251,8 +266,7 @@ impl Membership {
             if shared.is_leaving(id) || !shared.members.contains_key(&id) {
                 return Err(format!("node {id} was removed"));
             }
-            let is_present =
-                |old: &NodeId| shared.members.contains_key(old) || shared.is_open_seat(*old);
+            let is_present = |old: &NodeId| shared.conf_state.contains(*old);
             let replaced = replaced.filter(is_present);
             if shared.conf_state.voters.contains(&id) && replaced.is_none() {
                 return Ok(None);
@@ -314,6 +328,15 @@ impl Membership {
             Ok(Some(ConfChange::single(Change::Remove(id))))
         })
         .await
+    }
+
+    async fn catch_up(&self) -> Result<(), Error> {
+        let (answer, result) = oneshot::channel();
+        let _ = self.control.send(Control::CatchUp(answer)).await;
+        match timeout_at(Instant::now() + TIMEOUT, result).await {
+            Ok(Ok(result)) => result,
+            _ => Err(Error::NotDone(Reason::TooSlow)),
+        }
     }
 
     /// The address that a peer has announced, if there is a connection to it.
@@ -414,6 +437,14 @@ impl Host for Membership {
     }
 
     async fn join(&self, request: JoinRequest) -> JoinAnswer {
+        // A member that lags behind may not know whom a new node replaces. Known nodes get their
+        // answer without a majority, because they may be needed for one.
+        if request.id.is_none()
+            && self.shared.borrow().id_of(&request.member).is_none()
+            && let Err(error) = self.catch_up().await
+        {
+            return JoinAnswer::Later(error.to_string());
+        }
         let mut others = self.shared.borrow().at_address_of(&request.member);
         let moves = self.planned_moves().into_iter();
         others.extend(moves.filter_map(|(id, to)| (to == request.member.address).then_some(id)));
@@ -524,6 +555,7 @@ mod tests {
                 match requests.recv().await.expect("the membership has a sender") {
                     Control::Addresses(answer) => _ = answer.send(vec![(3, "new:1".to_owned())]),
                     Control::Reachable(answer) => _ = answer.send(BTreeSet::from([1, 2])),
+                    Control::CatchUp(answer) => _ = answer.send(Ok(())),
                     Control::Change(change) => return change,
                     _ => {}
                 }
