@@ -7,6 +7,8 @@ use std::path::PathBuf;
 use std::process::Command;
 use std::time::{Duration, Instant};
 
+use raft_kv_server::proto::etcdserverpb::MemberUpdateRequest;
+use raft_kv_server::proto::etcdserverpb::cluster_client::ClusterClient;
 use rand::rngs::StdRng;
 use rand::seq::{IndexedRandom, SliceRandom};
 use rand::{RngExt, SeedableRng};
@@ -196,6 +198,10 @@ impl Operator {
                 self.impair(at).await;
                 self.hosts[at].wipe().await;
                 self.check().await;
+                // Nothing else tells the cluster whom an empty member at a new address replaces.
+                if !self.uses_gossip() && self.hosts[at].member.log().is_empty() {
+                    self.update_peer_url(at).await;
+                }
                 self.repair().await;
             }
             Action::Clone => self.start_clone(at).await,
@@ -388,6 +394,21 @@ impl Operator {
         let moved = self.sandbox.plain(&host.label, "");
         self.retired
             .push(std::mem::replace(&mut host.member, moved));
+    }
+
+    /// Runs `member update` for a host that has not started at its new address yet.
+    async fn update_peer_url(&self, at: usize) {
+        let (moved, other) = (&self.hosts[at], &self.hosts[self.healthy(at)]);
+        until("an updated peer URL", async || {
+            let members = other.client().members().await.ok()?;
+            let request = MemberUpdateRequest {
+                id: members.iter().find(|it| it.name == moved.name)?.id,
+                peer_ur_ls: vec![format!("http://{}", moved.member.peer)],
+            };
+            let mut cluster = ClusterClient::new(other.member.channel());
+            cluster.member_update(request).await.ok()
+        })
+        .await;
     }
 
     /// Starts a copy of a member's directory on a fourth host, while the original runs.
