@@ -17,7 +17,7 @@ use crate::Stage;
 use crate::case::{Case, Presentation};
 use crate::random::mix;
 use crate::scenarios::SCENARIOS;
-use crate::worker::{self, Finding, Job, NEWLINE};
+use crate::worker::{self, Finding, Job, NEWLINE, Outcome};
 
 /// The number of seeds that a stage has.
 const SEEDS: u64 = 300;
@@ -29,8 +29,9 @@ enum Format {
     Report,
     /// Only the trace of the run that the report would show.
     Trace,
-    /// A line for each check of the stage, even after a failure, with tabs between its name, its
-    /// claim, `pass` or `fail`, its seconds, the likely mistake and the explanation.
+    /// A line for each check of the stage as soon as it ends, even after a failure. Tabs separate
+    /// its name, its claim, `pass`, `fail` or `unjudged`, its seconds, the likely mistake and the
+    /// explanation.
     Scores,
     /// The lines of `Scores` for an engine that passes. Nothing is run.
     List,
@@ -55,8 +56,6 @@ struct Check {
     claim: String,
     cases: Vec<Case>,
 }
-
-type Outcome = (Option<Finding>, Duration);
 
 pub(crate) fn main(parser: lexopt::Parser) -> ExitCode {
     match parse(parser)
@@ -207,7 +206,8 @@ fn checks(options: &Options) -> Vec<Check> {
     checks
 }
 
-/// Runs the checks on all cores. Unless scores are wanted, the outcomes end with the first failure.
+/// Runs the checks on all cores, and prints their scores if those are wanted. Otherwise, the
+/// outcomes end with the first failure.
 fn run(checks: &[Check], options: &Options) -> Result<Vec<Outcome>, String> {
     let (next, end) = (AtomicUsize::new(0), AtomicUsize::new(checks.len()));
     let outcomes = Mutex::new(BTreeMap::new());
@@ -222,11 +222,17 @@ fn run(checks: &[Check], options: &Options) -> Result<Vec<Outcome>, String> {
                 cases: checks[place].cases.clone(),
                 ..options.job.clone()
             });
-            if result.is_err() || !matches!(result, Ok(None)) && options.format != Format::Scores {
-                end.fetch_min(place + 1, Ordering::Relaxed);
+            match &result {
+                Ok(outcome) if options.format == Format::Scores => {
+                    let line = score(&checks[place], outcome, began.elapsed(), options);
+                    // A closed pipe is not the grader's problem.
+                    let _ = io::stdout().write_all(line.as_bytes());
+                }
+                Ok(Outcome::Passed) => {}
+                _ => drop(end.fetch_min(place + 1, Ordering::Relaxed)),
             }
             if let Ok(mut outcomes) = outcomes.lock() {
-                outcomes.insert(place, result.map(|finding| (finding, began.elapsed())));
+                outcomes.insert(place, result);
             }
         }
     };
@@ -239,13 +245,20 @@ fn run(checks: &[Check], options: &Options) -> Result<Vec<Outcome>, String> {
 /// Returns the output, and whether the exit code is 0.
 fn grade(options: &Options) -> Result<(String, bool), String> {
     let checks = checks(options);
-    let outcomes = match options.format {
-        Format::List => vec![Outcome::default(); checks.len()],
-        _ => run(&checks, options)?,
+    if options.format == Format::List {
+        let line = |check| score(check, &Outcome::Passed, Duration::ZERO, options);
+        return Ok((checks.iter().map(line).collect(), true));
+    }
+    let outcomes = run(&checks, options)?;
+    let last = match outcomes.last() {
+        Some(Outcome::Found(finding)) => Some(finding),
+        Some(Outcome::Unjudged(why)) if options.format != Format::Scores => {
+            return Err(format!("the engine was not judged. {why}"));
+        }
+        _ => None,
     };
-    let last = outcomes.last().and_then(|(finding, _)| finding.as_ref());
     match options.format {
-        Format::Scores | Format::List => Ok((scores(&checks, &outcomes, options), true)),
+        Format::Scores | Format::List => Ok((String::new(), true)),
         Format::Trace => match last {
             Some(finding) if !finding.trace.is_empty() => Ok((finding.trace.clone(), true)),
             Some(finding) => Err(format!(
@@ -352,29 +365,25 @@ fn draw(trace: &str, path: &Path) -> io::Result<()> {
     )
 }
 
-fn scores(checks: &[Check], outcomes: &[Outcome], options: &Options) -> String {
-    let mut text = String::new();
-    for (check, (finding, took)) in checks.iter().zip(outcomes) {
-        let (result, mistake, why) = match finding {
-            Some(it) => (
-                "fail",
-                it.mistake.as_str(),
-                format!(
-                    "{}Replay: {} check {}{}",
-                    it.summary,
-                    options.tool,
-                    check.cases[it.place].arguments(),
-                    options.job.file_arguments
-                ),
+fn score(check: &Check, outcome: &Outcome, took: Duration, options: &Options) -> String {
+    let (result, mistake, why) = match outcome {
+        Outcome::Passed => ("pass", "", String::new()),
+        Outcome::Found(it) => (
+            "fail",
+            it.mistake.as_str(),
+            format!(
+                "{}Replay: {} check {}{}",
+                it.summary,
+                options.tool,
+                check.cases[it.place].arguments(),
+                options.job.file_arguments
             ),
-            None => ("pass", "", String::new()),
-        };
-        let (seconds, why) = (took.as_secs_f64(), why.replace('\n', NEWLINE));
-        let _ = writeln!(
-            text,
-            "{}\t{}\t{result}\t{seconds:.2}\t{mistake}\t{why}",
-            check.name, check.claim
-        );
-    }
-    text
+        ),
+        Outcome::Unjudged(why) => ("unjudged", "", why.clone()),
+    };
+    let (seconds, why) = (took.as_secs_f64(), why.replace('\n', NEWLINE));
+    format!(
+        "{}\t{}\t{result}\t{seconds:.2}\t{mistake}\t{why}\n",
+        check.name, check.claim
+    )
 }

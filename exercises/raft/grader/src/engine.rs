@@ -32,12 +32,46 @@ pub(crate) struct Death {
     /// What the call does, such as "does not return".
     pub(crate) what: String,
     pub(crate) mistake: String,
+    pub(crate) kind: DeathKind,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum DeathKind {
+    Crash,
+    /// A program has broken the protocol.
+    Protocol,
+    /// The call waits. Where the system does not tell why, a busy machine looks the same.
+    Wait,
+    /// The machine has not let the call run.
+    Starvation,
 }
 
 impl Death {
     pub(crate) fn new(what: &str, mistake: &str) -> Self {
         let [what, mistake] = [what, mistake].map(|it| it.replace(char::is_control, " "));
-        Death { what, mistake }
+        let kind = DeathKind::Crash;
+        Death {
+            what,
+            mistake,
+            kind,
+        }
+    }
+
+    pub(crate) fn of_kind(self, kind: DeathKind) -> Self {
+        Death { kind, ..self }
+    }
+
+    /// One line, for another process.
+    pub(crate) fn encode(&self) -> String {
+        format!("{}\t{}\t{}", self.kind as u8, self.what, self.mistake)
+    }
+
+    pub(crate) fn decode(line: &str) -> Option<Self> {
+        use DeathKind::{Crash, Protocol, Starvation, Wait};
+        let [kind, what, mistake] = line.split('\t').collect::<Vec<_>>().try_into().ok()?;
+        let mut kinds = [Crash, Protocol, Wait, Starvation].into_iter();
+        let kind = kinds.find(|it| kind.parse() == Ok(*it as u8))?;
+        Some(Death::new(what, mistake).of_kind(kind))
     }
 
     pub(crate) fn hang() -> Self {
@@ -46,6 +80,11 @@ impl Death {
             "An endless loop. Look for a `while` or `loop` whose condition does not change, such \
              as one that applies entries and does not advance last_applied.",
         )
+    }
+
+    pub(crate) fn wait() -> Self {
+        let mistake = "The engine sleeps, or waits for a lock, a thread or input.";
+        Death::new("waits and does not return", mistake).of_kind(DeathKind::Wait)
     }
 
     pub(crate) fn exit() -> Self {
@@ -117,10 +156,13 @@ impl Engine {
         let number = self.calls.get() + 1;
         self.calls.set(number);
         if let Some((_, death)) = self.fatal.filter(|(fatal, _)| *fatal == number) {
-            let Death { what, mistake } = death;
-            return Rule::Returns
-                .broken(format!("`{method}` of n{node} {what}"))
-                .mistake(mistake.as_str())
+            let rule = match death.kind {
+                DeathKind::Protocol => Rule::Protocol,
+                _ => Rule::Returns,
+            };
+            return rule
+                .broken(format!("`{method}` of n{node} {}", death.what))
+                .mistake(death.mistake.as_str())
                 .stop();
         }
         if let Some(announce) = &self.announce {

@@ -18,7 +18,7 @@
 //! | `case` | runs a scenario or a seed, and examines its failure |
 //! | `shrink` | removes the steps that a failure does not need |
 //! | `story`, `report` | turn a run into a trace, and a failure into text |
-//! | `engine`, `worker` | survive an engine that panics, hangs or crashes its process |
+//! | `engine`, `worker`, `watchdog` | survive an engine that panics, hangs or crashes its process |
 //! | `program` | the program `raft-grader`, for engines in any language |
 //! | `cli` | the list of checks, and the output |
 
@@ -40,6 +40,7 @@ mod scenarios;
 mod shrink;
 mod simulation;
 mod story;
+mod watchdog;
 mod worker;
 
 use std::process::ExitCode;
@@ -59,7 +60,7 @@ pub fn main<N: Node + 'static>() -> ExitCode {
         return cli::main(lexopt::Parser::from_env());
     }
     worker::work(|channel| {
-        worker::start_watchdog(channel.clone());
+        watchdog::start(channel.clone());
         Box::new(|io, id, peers, disk| Box::new(N::start(io, id, peers, disk)))
     })
 }

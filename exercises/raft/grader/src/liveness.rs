@@ -60,8 +60,8 @@ pub(crate) fn measure_timeout(setup: Setup<'_>) -> Verdict<Millis> {
         });
         match measured {
             Ok(true) => {}
-            Err(Stop::Broken(violation)) if violation.rule == Rule::Returns => {
-                return violation.stop();
+            Err(Stop::Broken(it)) if matches!(it.rule, Rule::Returns | Rule::Protocol) => {
+                return it.stop();
             }
             _ => break,
         }

@@ -5,7 +5,7 @@ use std::process::{self, ExitCode};
 
 use course_host::program::{Fault, Program};
 
-use crate::engine::{Death, Exception, Start};
+use crate::engine::{Death, DeathKind, Exception, Start};
 use crate::worker::{self, Channel};
 
 /// The `main` of `raft-grader`. Its commands are those of `cargo exercise`, and start this same
@@ -28,12 +28,23 @@ pub fn standalone() -> ExitCode {
     }
 }
 
+fn death(fault: &Fault) -> Death {
+    Death::new(&fault.to_string(), fault.advice()).of_kind(match fault {
+        Fault::Starved => DeathKind::Starvation,
+        Fault::Silence | Fault::Unflushed | Fault::NoLineBreak | Fault::StrayOutput(_) => {
+            DeathKind::Wait
+        }
+        Fault::Malformed(_) | Fault::ExtraOutput(_) | Fault::Version(_) => DeathKind::Protocol,
+        _ => DeathKind::Crash,
+    })
+}
+
 fn launch(command: &str, channel: &Channel) -> Start {
     let for_faults = channel.clone();
     let on_fault = move |fault| match fault {
         // The program is still there, so this failure can be shortened like a panic.
         Fault::Exception(error) => panic::resume_unwind(Box::new(Exception(error))),
-        fault => for_faults.die(&Death::new(&fault.to_string(), fault.advice())),
+        fault => for_faults.die(&death(&fault)),
     };
     let program = Program::launch(command, Box::new(on_fault)).unwrap_or_else(|error| {
         channel.say(

@@ -67,6 +67,7 @@ pub(crate) enum Rule {
     Unfinished,
     Panic,
     Returns,
+    Protocol,
     Flood,
     Determinism,
 }
@@ -196,6 +197,8 @@ impl Rule {
             Rule::Panic => ["No panics", "", "No order of messages, ticks and requests makes a node panic."],
             Rule::Returns => ["Every call returns", "",
                 "A node handles one event and returns. It never waits: later events come as later calls."],
+            Rule::Protocol => ["The protocol", "",
+                "A program answers each call with one line of JSON, as the page \"The engine protocol\" says."],
             Rule::Flood => ["No floods", "", "A cluster sends a bounded number of messages."],
             Rule::Determinism => ["Determinism", "",
                 "The same calls lead to the same outputs. Otherwise no failure could be replayed."],

@@ -4,23 +4,19 @@
 //! that begin with a random token. Everything else in its output was printed by the engine, which
 //! does not know the token and so cannot fake a result.
 
+use std::env;
 use std::hash::{BuildHasher, RandomState};
 use std::io::{self, BufRead, BufReader, Read, Write};
 use std::process::{self, Command, ExitCode, Stdio};
-use std::sync::atomic::Ordering;
-use std::time::{Duration, Instant};
-use std::{env, fs, thread};
 
 use crate::Stage;
 use crate::case::{Case, Examiner, Presentation};
-use crate::engine::{CURRENT_CALL, Death, Engine, Start};
+use crate::engine::{Death, DeathKind, Engine, Start};
 
 /// The argument that makes the program a worker.
 pub(crate) const ARGUMENT: &str = "--worker";
-/// A call is taken for an endless loop when it has used this much processor time.
-const MAX_CALL: Duration = Duration::from_secs(2);
-/// The same in real time, for a call that sleeps, and for systems that do not tell the other.
-const MAX_WAIT: Duration = Duration::from_secs(if cfg!(target_os = "linux") { 20 } else { 5 });
+/// How often a job is run if it ends in a way that a busy machine could have caused.
+const ATTEMPTS: usize = 3;
 /// How many of the last lines that the engine printed are shown.
 const MAX_PRINTED: usize = 20;
 /// Longer lines are read in pieces, in bytes. The whole run of a case fits.
@@ -52,6 +48,17 @@ pub(crate) struct Finding {
     pub(crate) printed: Vec<String>,
 }
 
+/// The result of a job.
+#[derive(Clone, Default)]
+pub(crate) enum Outcome {
+    /// All cases pass, and no run was asked for.
+    #[default]
+    Passed,
+    Found(Box<Finding>),
+    /// The machine has kept the job from ending, for this reason.
+    Unjudged(String),
+}
+
 /// What a worker does about a call that has ended an earlier worker.
 enum Care {
     None,
@@ -71,12 +78,50 @@ struct Transcript {
 }
 
 /// Runs a job. An error is a problem of the machine or of the grader.
-pub(crate) fn run(job: &Job) -> Result<Option<Finding>, String> {
-    let first = supervise(job, &Care::None)?;
-    if first.is_complete {
-        return Ok(first.has_report.then_some(first.finding));
+///
+/// An engine is deterministic, so a worker's death counts against it only if it happens again.
+pub(crate) fn run(job: &Job) -> Result<Outcome, String> {
+    let mut attempts = 0;
+    loop {
+        let first = supervise(job, &Care::None)?;
+        if first.is_complete && first.has_report {
+            return Ok(Outcome::Found(Box::new(first.finding)));
+        } else if first.is_complete {
+            return Ok(Outcome::Passed);
+        }
+        let (place, death) = (first.finding.place, first.death.unwrap_or_else(Death::exit));
+        let what = format!("In {}, the engine {}.", job.cases[place], death.what);
+        if death.kind == DeathKind::Starvation {
+            return Ok(Outcome::Unjudged(format!("{what} {}", death.mistake)));
+        }
+        if let Some(finding) = reproduce(job, place)? {
+            return Ok(Outcome::Found(Box::new(finding)));
+        }
+        attempts += 1;
+        if attempts < ATTEMPTS {
+            continue;
+        }
+        return Ok(if death.kind == DeathKind::Wait {
+            Outcome::Unjudged(format!(
+                "{what} This did not happen again in the same run, so the machine may be overloaded."
+            ))
+        } else {
+            let summary = format!(
+                "{what}\n{}\nThis did not happen in the same way when the run was repeated, so \
+                 the engine is probably not deterministic.\n",
+                death.mistake
+            );
+            Outcome::Found(Box::new(Finding {
+                is_failure: true,
+                summary,
+                ..first.finding
+            }))
+        });
     }
-    let place = first.finding.place;
+}
+
+/// Runs the case that has ended a worker on its own. Returns the report if it fails again.
+fn reproduce(job: &Job, place: usize) -> Result<Option<Finding>, String> {
     let presentation = match job.presentation {
         Presentation::Full => Presentation::Full,
         _ => Presentation::AsItHappened,
@@ -88,29 +133,16 @@ pub(crate) fn run(job: &Job) -> Result<Option<Finding>, String> {
     };
     let mut last = supervise(&alone, &Care::Count)?;
     if !last.is_complete {
+        let death = last.death.unwrap_or_else(Death::exit);
+        if death.kind == DeathKind::Starvation {
+            return Ok(None);
+        }
         // Only this run has made the fatal call, so only it shows what that call printed.
         let printed = last.finding.printed;
-        last = supervise(
-            &alone,
-            &Care::Avoid(last.last_call, last.death.unwrap_or_else(Death::exit)),
-        )?;
+        last = supervise(&alone, &Care::Avoid(last.last_call, death))?;
         last.finding.printed = printed;
     }
-    if !last.has_report {
-        let Death { what, mistake } = first.death.unwrap_or_else(Death::exit);
-        let summary = format!(
-            "In {}, the engine {what}.\n{mistake}\nThis did not happen in the same way when the \
-             run was repeated, so the engine is probably not deterministic.\n",
-            job.cases[place]
-        );
-        last.finding = Finding {
-            is_failure: true,
-            summary,
-            printed: first.finding.printed,
-            ..Finding::default()
-        };
-    }
-    Ok(Some(Finding {
+    Ok(last.has_report.then_some(Finding {
         place,
         ..last.finding
     }))
@@ -169,8 +201,7 @@ fn listen(token: &str, mut output: impl BufRead) -> Result<Transcript, String> {
             "case" => finding.place = text.parse().unwrap_or_default(),
             "call" => transcript.last_call = text.parse().unwrap_or_default(),
             "death" => {
-                let (what, mistake) = text.split_once('\n').unwrap_or_default();
-                transcript.death.get_or_insert(Death::new(what, mistake));
+                transcript.death = transcript.death.or(Death::decode(&text));
                 // A process that the engine has left behind may keep the pipe open.
                 break;
             }
@@ -202,7 +233,7 @@ const PRESENTATIONS: [Presentation; 4] = [
     Presentation::Unshrunk,
 ];
 
-/// A job as lines: the token, the file's arguments, four numbers, two lines on a death, and the cases.
+/// A job as lines: the token, the file's arguments, four numbers, a death, and the cases.
 fn encode(token: &str, job: &Job, care: &Care) -> String {
     let (counts, fatal, death) = match care {
         Care::None => (0, 0, None),
@@ -221,8 +252,7 @@ fn encode(token: &str, job: &Job, care: &Care) -> String {
         token.to_owned(),
         crate::story::printable(&job.file_arguments),
         numbers,
-        death.map(|it| it.what.clone()).unwrap_or_default(),
-        death.map(|it| it.mistake.clone()).unwrap_or_default(),
+        death.map(Death::encode).unwrap_or_default(),
     ];
     head.into_iter().chain(cases).collect::<Vec<_>>().join("\n")
 }
@@ -232,14 +262,14 @@ fn decode(text: &str) -> Option<(String, Job, Care)> {
     let (token, file_arguments) = (lines.next()?.to_owned(), lines.next()?.to_owned());
     let numbers: Option<Vec<usize>> = lines.next()?.split(' ').map(|it| it.parse().ok()).collect();
     let [presentation, columns, counts, fatal] = numbers?.try_into().ok()?;
-    let death = Death::new(lines.next()?, lines.next()?);
+    let death = Death::decode(lines.next()?);
     let cases = lines.map(|line| match line.split_once(' ') {
         Some((stage, seed)) => Some(Case::Seed(Stage::numbered(stage)?, seed.parse().ok()?)),
         None => Case::named(line),
     });
     let care = match (counts, fatal) {
         (0, 0) => Care::None,
-        (0, call) => Care::Avoid(call as u64, death),
+        (0, call) => Care::Avoid(call as u64, death?),
         _ => Care::Count,
     };
     let presentation = *PRESENTATIONS.get(presentation)?;
@@ -263,7 +293,7 @@ pub(crate) struct Channel(String);
 impl Channel {
     /// Ends the worker, because the current call cannot return.
     pub(crate) fn die(&self, death: &Death) -> ! {
-        self.say("death", &format!("{}\n{}", death.what, death.mistake));
+        self.say("death", &death.encode());
         process::exit(1)
     }
 
@@ -326,42 +356,4 @@ pub(crate) fn work(launch: impl FnOnce(&Channel) -> Start) -> ExitCode {
     drop(engine);
     channel.say("end", "");
     ExitCode::SUCCESS
-}
-
-/// Guards an engine that runs in this process.
-pub(crate) fn start_watchdog(channel: Channel) {
-    thread::spawn(move || watch(&channel));
-}
-
-/// Ends the process when a call does not return. It goes by processor time where it can, so that a
-/// busy machine is not mistaken for an endless loop.
-fn watch(channel: &Channel) {
-    let mut since = (0, Instant::now(), None);
-    loop {
-        thread::sleep(Duration::from_millis(100));
-        let (call, used) = (CURRENT_CALL.load(Ordering::Relaxed), processor_time());
-        if call == 0 || call != since.0 {
-            since = (call, Instant::now(), used);
-        }
-        let is_spinning = used
-            .zip(since.2)
-            .is_some_and(|(now, then)| now >= then + MAX_CALL);
-        if is_spinning || since.1.elapsed() >= MAX_WAIT {
-            channel.die(&Death::hang());
-        }
-    }
-}
-
-/// The processor time that this process has used, on Linux.
-fn processor_time() -> Option<Duration> {
-    let status = fs::read_to_string("/proc/self/stat").ok()?;
-    // After the program's name, the 12th and 13th fields count hundredths of a second.
-    let fields = status
-        .rsplit_once(')')?
-        .1
-        .split_whitespace()
-        .skip(11)
-        .take(2);
-    let hundredths: Option<u64> = fields.map(|field| field.parse::<u64>().ok()).sum();
-    Some(Duration::from_millis(10 * hundredths?))
 }

@@ -191,7 +191,7 @@ fn each_breach_of_the_protocol_is_named() {
     let cases = [
         ("no-such-program".to_owned(), "not found"),
         (
-            "echo hello; cat".to_owned(),
+            "read l; echo hello; read l".to_owned(),
             "prints `hello` in place of an answer",
         ),
         (
@@ -203,16 +203,30 @@ fn each_breach_of_the_protocol_is_named() {
             "`start` of n1 exits without an answer (exit status: 3)",
         ),
         (format!("{GREET}; sleep 600 & exit 4"), "exit status: 4"),
-        (format!("{GREET}; yes"), "A stray print"),
-        (format!("{GREET}; echo '{{1: 2}}'"), "A stray print"),
-        (format!(r"{GREET}; printf '\377\n'"), "A stray print"),
+        (format!("{GREET}; yes"), "output without end"),
+        (
+            format!(r"{GREET}; printf '\377\n'; read l"),
+            "in place of an answer",
+        ),
+        (
+            format!(r#"{GREET}; printf '%s\n%s\n' {done} {done}; read l"#),
+            "exactly one answer",
+        ),
+        (
+            format!(r#"{GREET}; echo '{{"outputs":[{{"send":{{"to":-1}}}}]}}'"#),
+            "Rule: The protocol. A program answers",
+        ),
+        (
+            format!(r#"{GREET}; echo '{{"outputs":[{{"send":{{"to":"2"}}}}]}}'"#),
+            "expected an integer that is not negative",
+        ),
         (format!("{GREET}; cat /dev/zero"), "output without end"),
         (
             format!(r#"{GREET}; echo '{{"outputs":[{{"sned":1}}]}}'"#),
-            "unknown variant `sned`",
+            "unknown kind `sned`",
         ),
         (
-            format!("{GREET}; echo '{{'"),
+            format!("{GREET}; echo '{{'; read l"),
             "An answer is one line of JSON",
         ),
         (format!("{GREET}; read l; echo {done}"), "Unflushed output"),
@@ -228,6 +242,33 @@ fn each_breach_of_the_protocol_is_named() {
             scope.spawn(|| Project::new(run).expect(FIRST, 1, &[says]));
         }
     });
+}
+
+#[test]
+fn prints_on_standard_output_fail_no_engine() {
+    let Some(project) = Project::python() else {
+        return;
+    };
+    let prints = "print({'term': 1}, '{\"term\": 1}', '', sep='\\n', file=__import__('sys').__stdout__, \
+                  flush=True)";
+    let loads = "print('loading')\nprint('no line break', end='')";
+    project.write(
+        "raft.py",
+        &format!("{loads}\n{}", python_leader_does(prints)),
+    );
+    project.expect(FIRST, 0, &["holds"]);
+}
+
+#[test]
+fn an_engine_that_is_killed_once_keeps_its_mark() {
+    let Some(project) = Project::python() else {
+        return;
+    };
+    let code = "import os\n        if not os.path.exists('killed'): open('killed', 'w'); \
+                os.kill(os.getpid(), 9)";
+    project.write("raft.py", &python_leader_does(code));
+    project.expect(FIRST, 0, &["holds"]);
+    assert!(project.folder.path().join("killed").exists());
 }
 
 #[test]

@@ -12,17 +12,20 @@ use std::thread;
 use std::time::Duration;
 
 use serde::Serialize;
-use serde::de::DeserializeOwned;
 
 use super::OnFault;
 use super::fault::{Fault, excerpt};
+use super::protocol::Reply;
 use crate::process_tree;
 use crate::wire::MAX_LINE_BYTES;
 
-/// How long an answer may take. Going by processor time keeps a busy machine from failing an engine.
+/// How long an answer may take. Time in which the program waits for a processor counts only towards
+/// `total`, so a busy machine cannot fail an engine.
 struct Limits {
     computing: Duration,
+    /// Without a break.
     idle: Duration,
+    /// If the program has mostly waited for a processor by then, it is not to blame.
     total: Duration,
 }
 
@@ -37,6 +40,8 @@ const CALL: Limits = Limits {
     idle: Duration::from_secs(3),
     total: Duration::from_secs(60),
 };
+/// How many lines a program may print before one answer.
+const MAX_PRINTED_LINES: usize = 100_000;
 /// In bytes of resident memory. A limit on address space would break Go and Java.
 const MAX_MEMORY: u64 = 2 << 30;
 /// The watchdog's interval. It counts intervals, so a suspended computer uses up no limit.
@@ -89,8 +94,8 @@ impl Connection {
         })
     }
 
-    /// Writes a line, and reads the answer.
-    pub(super) fn exchange<T: DeserializeOwned>(&mut self, request: &impl Serialize) -> T {
+    /// Writes a line, and reads the answer. Other lines before it are passed on to standard error.
+    pub(super) fn exchange<T: Reply>(&mut self, request: &impl Serialize) -> T {
         self.line.clear();
         serde_json::to_writer(&mut self.line, request).expect("a call is valid JSON");
         self.line.push(b'\n');
@@ -100,31 +105,64 @@ impl Connection {
         if let Some(input) = &mut *lock(&self.shared.input) {
             let _ = input.write_all(&self.line);
         }
-        self.line.clear();
-        let _ = (&mut self.output)
-            .take(MAX_LINE_BYTES)
-            .read_until(b'\n', &mut self.line);
+        let answer = self.read_answer();
         self.shared.pending.store(0, Ordering::Relaxed);
-        self.parse().unwrap_or_else(|fault| self.fail(fault))
+        answer.unwrap_or_else(|fault| self.fail(fault))
     }
 
-    fn parse<T: DeserializeOwned>(&self) -> Result<T, Fault> {
-        let is_late = lock(&self.shared.input).is_none();
-        match (self.line.last(), is_late) {
-            (Some(b'\n'), false) => {}
-            (Some(b'\n'), true) => return Err(Fault::Unflushed),
-            _ if self.line.len() as u64 == MAX_LINE_BYTES => return Err(Fault::EndlessOutput),
-            (Some(_), true) => return Err(Fault::NoLineBreak),
-            (None, true) => return Err(Fault::Silence),
-            (_, false) => return Err(Fault::Exit(self.await_exit(EXIT_TIMEOUT))),
+    fn read_answer<T: Reply>(&mut self) -> Result<T, Fault> {
+        let (mut printed, mut room) = (None, MAX_LINE_BYTES);
+        for _ in 0..=MAX_PRINTED_LINES {
+            self.line.clear();
+            let _ = (&mut self.output)
+                .take(room)
+                .read_until(b'\n', &mut self.line);
+            room -= self.line.len() as u64;
+            if !self.line.ends_with(b"\n") {
+                return Err(match room {
+                    0 => Fault::EndlessOutput,
+                    _ => self.missing_answer(printed),
+                });
+            }
+            let start = T::start_in(&self.line);
+            let (text, answer) = self.line.split_at(start.unwrap_or(self.line.len()));
+            let _ = io::stderr().write_all(text);
+            if start.is_some() {
+                return self.parse(answer);
+            } else if !text.trim_ascii().is_empty() {
+                printed = Some(excerpt(text));
+            }
+        }
+        Err(Fault::EndlessOutput)
+    }
+
+    /// Whether the watchdog has given up waiting.
+    fn is_late(&self) -> bool {
+        lock(&self.shared.input).is_none()
+    }
+
+    /// Explains why the output has ended. `printed` is the last line that was no answer.
+    fn missing_answer(&self, printed: Option<String>) -> Fault {
+        self.shared.pending.store(0, Ordering::Relaxed);
+        match printed {
+            _ if !self.is_late() => Fault::Exit(self.await_exit(EXIT_TIMEOUT)),
+            _ if !self.line.is_empty() => Fault::NoLineBreak,
+            Some(text) => Fault::StrayOutput(text),
+            None => Fault::Silence,
+        }
+    }
+
+    fn parse<T: Reply>(&self, line: &[u8]) -> Result<T, Fault> {
+        if self.is_late() {
+            return Err(Fault::Unflushed);
         }
         // Unlike `from_slice`, this is all generic, so it is optimised with this crate even in a
         // debug build.
-        let answer = serde_json::from_reader(&self.line[..])
-            .map_err(|why| Fault::of_line(&self.line, &why))?;
-        match self.output.buffer() {
-            [] => Ok(answer),
-            extra => Err(Fault::ExtraOutput(excerpt(extra))),
+        let answer = serde_json::from_reader(line).map_err(|why| Fault::malformed(line, &why))?;
+        let mut rest = self.output.buffer().split(|byte| *byte == b'\n');
+        match rest.find(|line| T::start_in(line).is_some()) {
+            None => Ok(answer),
+            Some(second) => Err(Fault::ExtraOutput(excerpt(second))),
         }
     }
 
@@ -192,19 +230,22 @@ fn await_answer(pid: u32, limits: &Limits, is_pending: impl Fn() -> bool) -> Opt
             .filter(|_| is_pending())
     };
     let mut last = measure()?;
-    let [mut computing, mut idle, mut total] = [Duration::ZERO; 3];
+    let [mut computing, mut idle, mut busy, mut total] = [Duration::ZERO; 4];
     loop {
         thread::sleep(POLL);
         let usage = measure()?;
         computing += usage.processor_time.saturating_sub(last.processor_time);
         let is_idle = !usage.is_busy && usage.processor_time == last.processor_time;
         idle = if is_idle { idle + POLL } else { Duration::ZERO };
+        busy += POLL * u32::from(usage.is_busy);
         total += POLL;
         last = usage;
         if usage.memory > MAX_MEMORY {
             return Some(Fault::OutOfMemory);
-        } else if computing >= limits.computing || total >= limits.total && usage.is_busy {
+        } else if computing >= limits.computing {
             return Some(Fault::EndlessLoop);
+        } else if total >= limits.total && busy > total / 2 {
+            return Some(Fault::Starved);
         } else if idle >= limits.idle || total >= limits.total {
             return Some(Fault::Silence);
         }

@@ -7,6 +7,14 @@ use super::protocol::VERSION;
 
 /// How much of a wrong line is quoted, in bytes.
 const EXCERPT: usize = 60;
+/// The words of serde's errors, and those of the protocol's page.
+const TYPE_NAMES: [(&str, &str); 5] = [
+    ("expected u64", "expected an integer that is not negative"),
+    ("expected a sequence", "expected a list"),
+    ("expected struct ", "expected an object of the type "),
+    ("floating point", "number"),
+    ("unknown variant", "unknown kind"),
+];
 
 /// Why a call has no result. It is displayed as a predicate, such as "does not return".
 #[derive(Clone, Debug)]
@@ -18,6 +26,8 @@ pub enum Fault {
     Exit(Option<ExitStatus>),
     /// The program computes for too long.
     EndlessLoop,
+    /// The machine has not let the program run, which says nothing about the engine.
+    Starved,
     /// The program uses too much memory.
     OutOfMemory,
     /// The program neither computes nor answers.
@@ -28,9 +38,9 @@ pub enum Fault {
     NoLineBreak,
     /// The answer is too long, or has too many outputs.
     EndlessOutput,
-    /// More followed the answer. This is its beginning.
+    /// A second answer followed the first. This is its beginning.
     ExtraOutput(String),
-    /// The program wrote a line that is no JSON object. This is its beginning.
+    /// The program printed a line, and then did not answer. This is the line's beginning.
     StrayOutput(String),
     /// The answer does not follow the protocol, for this reason.
     Malformed(String),
@@ -39,15 +49,13 @@ pub enum Fault {
 }
 
 impl Fault {
-    pub(super) fn of_line(line: &[u8], error: &serde_json::Error) -> Self {
-        // A printed dictionary or struct begins with a brace too, but not with a quoted key.
-        let inside = line.trim_ascii().strip_prefix(b"{").map(<[u8]>::trim_ascii);
-        if !matches!(inside, Some([] | [b'"' | b'}', ..])) {
-            return Fault::StrayOutput(excerpt(line));
-        }
+    pub(super) fn malformed(line: &[u8], error: &serde_json::Error) -> Self {
         let start = error.column().min(line.len()).saturating_sub(EXCERPT - 10);
         let why = error.to_string();
         let why = why.rsplit_once(" at line ").map_or(&*why, |(why, _)| why);
+        let why = TYPE_NAMES
+            .iter()
+            .fold(why.to_owned(), |why, (rust, json)| why.replace(rust, json));
         Fault::Malformed(format!("near `{}`: {why}", excerpt(&line[start..])))
     }
 
@@ -63,6 +71,7 @@ impl Fault {
                 "An endless loop. Look for a loop whose condition does not change, such as one \
                  that applies entries and does not advance last_applied."
             }
+            Fault::Starved => "The machine is overloaded. Try again when it is less busy.",
             Fault::OutOfMemory => {
                 "An endless loop that adds to a collection, or endless recursion."
             }
@@ -78,9 +87,12 @@ impl Fault {
             Fault::EndlessOutput => {
                 "An endless loop that prints, sends, saves or applies something."
             }
-            Fault::StrayOutput(_) | Fault::ExtraOutput(_) => {
-                "A stray print. Standard output is only for the protocol, with one line for each \
-                 call. Print to standard error, or add a note."
+            Fault::StrayOutput(_) => {
+                "An answer is one line of JSON with the field \"outputs\", or \"protocol\" at the \
+                 start. Any other line counts as a print, and a print needs its own line break."
+            }
+            Fault::ExtraOutput(_) => {
+                "Each call gets exactly one answer. To see an answer, print it to standard error."
             }
             Fault::Malformed(_) => {
                 "A value of the wrong type, such as a negative index, or a wrong or missing field. \
@@ -100,6 +112,7 @@ impl fmt::Display for Fault {
             Fault::Exit(Some(status)) => write!(f, "exits without an answer ({status})"),
             Fault::Exit(None) => f.write_str("closes standard input or output"),
             Fault::EndlessLoop => f.write_str("keeps computing and does not answer"),
+            Fault::Starved => f.write_str("gets no processor time"),
             Fault::OutOfMemory => f.write_str("runs out of memory"),
             Fault::Silence => f.write_str("waits and does not answer"),
             Fault::Unflushed => f.write_str("answers only when its input is closed"),

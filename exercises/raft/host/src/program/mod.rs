@@ -49,12 +49,17 @@ impl Program {
         }))))
     }
 
-    /// Launches a program whose faults are printed, and end this process with exit code 1.
+    /// Launches a program whose faults are printed, and end this process with exit code 1, or with 2
+    /// if the machine is to blame.
     pub fn launch_or_exit(command: &str) -> io::Result<Self> {
         let name = command.to_owned();
         let report = move |fault: Fault| {
             eprintln!("`{name}` {fault}.\n{}", fault.advice());
-            crate::exit(1)
+            crate::exit(if matches!(fault, Fault::Starved) {
+                2
+            } else {
+                1
+            })
         };
         Program::launch(command, Box::new(report))
     }

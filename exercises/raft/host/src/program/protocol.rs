@@ -4,9 +4,36 @@
 use course_api::{
     Answer, Command, Disk, Entry, Index, Io, Message, Millis, NodeId, Snapshot, Term,
 };
+use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 pub(super) const VERSION: u64 = 1;
+
+/// A line that a program writes for the host. All its other output is what the engine has printed.
+pub(super) trait Reply: DeserializeOwned {
+    /// Where such a value begins in `line`, even a malformed one.
+    fn start_in(line: &[u8]) -> Option<usize>;
+}
+
+impl Reply for Greeting {
+    /// What a program prints while it loads may lack a line break.
+    fn start_in(line: &[u8]) -> Option<usize> {
+        let key = find(line, b"\"protocol\"")?;
+        line[..key].iter().rposition(|byte| *byte == b'{')
+    }
+}
+
+impl Reply for Response {
+    /// The line must begin with it, because an engine may print its answers for debugging.
+    fn start_in(line: &[u8]) -> Option<usize> {
+        let is_object = line.trim_ascii_start().starts_with(b"{");
+        (is_object && find(line, b"\"outputs\"").is_some()).then_some(0)
+    }
+}
+
+fn find(line: &[u8], text: &[u8]) -> Option<usize> {
+    line.windows(text.len()).position(|it| it == text)
+}
 
 /// The first line in each direction.
 #[derive(Serialize, Deserialize)]
