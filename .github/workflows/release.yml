@@ -18,8 +18,17 @@ jobs:
   version:
     runs-on: ubuntu-latest
     timeout-minutes: 5
+    permissions:
+      contents: read
+      pages: read
+    outputs:
+      book: ${{ steps.pages.outputs.base_url }}
     steps:
       - uses: actions/checkout@v7
+      # Without a published book, the grader's pages link to `cargo book`.
+      - id: pages
+        uses: actions/configure-pages@v6
+        continue-on-error: true
       - name: Cargo.toml and CHANGELOG.md must have the tag's version
         if: github.event_name == 'push'
         run: |
@@ -44,6 +53,7 @@ jobs:
     env:
       # Without this, users would have to install the Visual C++ runtime.
       CARGO_TARGET_X86_64_PC_WINDOWS_MSVC_RUSTFLAGS: -C target-feature=+crt-static
+      BOOK_URL: ${{ needs.version.outputs.book }}
     steps:
       - run: git config --global core.autocrlf false
       - uses: actions/checkout@v7

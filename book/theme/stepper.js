@@ -3,7 +3,7 @@
 // The page contains the complete diagram. The controls are created here, so that they don't appear
 // without JavaScript. Each step is a `g.event` with its number, the bottom edge of its row and a
 // title. An overlay (the curtain) hides later steps, so a message in flight is visible only as far
-// as it has travelled.
+// as it has travelled. The figure gets the event `step`, with the number of the last visible step.
 (() => {
     "use strict";
 
@@ -79,6 +79,7 @@
             slider.ariaValueText = step ? titleOf(step) : "all";
             mark("now", step);
             tell(step);
+            figure.dispatchEvent(new CustomEvent("step", { detail: step ?? last }));
         }
 
         /// Unless the bar is stuck to the bottom of the viewport, a longer description pushes the

@@ -5,8 +5,8 @@ import globals from 'globals';
 
 export default [
     js.configs.recommended,
-    { files: ['book/**'], languageOptions: { globals: globals.browser } },
-    { ignores: ['book/**'], languageOptions: { globals: globals.node } },
+    { files: ['book/**', 'exercises/raft/grader/**'], languageOptions: { globals: globals.browser } },
+    { ignores: ['book/**', 'exercises/raft/grader/**'], languageOptions: { globals: globals.node } },
     // These checks run in Node, and pass functions to the browser.
     { files: ['tools/browser/**'], languageOptions: { globals: globals.browser } },
 ];

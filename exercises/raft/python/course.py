@@ -194,6 +194,20 @@ Message = (
 )
 
 
+@dataclass
+class CustomMessage:
+    """A message of the engine's own kind, such as a pre-vote. The course needs none.
+
+    `term` and `role` are the sender's current ones. The roles are "follower", "pre_candidate",
+    "candidate" and "leader". It arrives in the node's method `receive_custom(sender, message)`.
+    """
+
+    kind: str
+    term: int
+    role: str
+    body: str = ""
+
+
 class Io:
     """The clock, the network, the disk, the state machine and the clients of one node.
 
@@ -222,6 +236,10 @@ class Io:
     def send(self, to: int, message: Message) -> None:
         """Sends a message to another node."""
         self._output("send", to=to, message=message)
+
+    def send_custom(self, to: int, message: CustomMessage) -> None:
+        """Sends a message of the engine's own kind."""
+        self._output("send_custom", to=to, message=vars(message))
 
     def note(self, text: str) -> None:
         """Adds a line of your own to the run that the grader shows. It is never judged."""
@@ -335,6 +353,9 @@ def serve(start: Callable[[Io, int, list[int], Disk], Node]) -> None:
                     nodes[instance].tick()
                 case "receive":
                     nodes[instance].receive(call["from"], _message(call["message"]))
+                case "receive_custom":
+                    receiver: Any = nodes[instance]
+                    receiver.receive_custom(call["from"], CustomMessage(**call["message"]))
                 case "request":
                     nodes[instance].request(_command(call["command"]))
                 case "compact":

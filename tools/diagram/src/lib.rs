@@ -86,7 +86,7 @@ mod trace;
 mod words;
 
 pub use steps::KeepAlive;
-pub use svg::{Look, Place, STYLE, svg};
+pub use svg::{Look, Place, SCRIPT, STYLE, svg};
 pub use text::{MIN_COLUMNS, text};
 pub use trace::{
     Change, Event, Fate, Log, MAX_LINE, MAX_LINES, MAX_NODE, MAX_NODES, NodeId, ParseError, Reason,

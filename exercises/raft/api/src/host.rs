@@ -1,11 +1,13 @@
 //! For programs that run an engine. An engine needs nothing from this module.
 //!
 //! A host keeps one [`Host`] for each run of a node. It passes [`Host::io`] to a method of the
-//! node, and then carries out [`Host::take_outputs`] in order.
+//! node, and then carries out [`Host::take_effects`] in order.
 
 use std::fmt;
 
-use crate::{Answer, Command, Disk, Entry, Index, Io, Message, Millis, NodeId, Snapshot, Term};
+use crate::{
+    Answer, Command, CustomMessage, Disk, Entry, Index, Io, Message, Millis, NodeId, Snapshot, Term,
+};
 
 /// An engine that produces more outputs than this in one call panics, before memory runs out.
 pub const MAX_OUTPUTS: usize = 100_000;
@@ -26,6 +28,21 @@ pub enum Output {
     Restore(Snapshot),
     /// A line for whoever is debugging the engine.
     Note(String),
+}
+
+/// Anything that an engine did, including what [`Output`] has no variant for.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+#[non_exhaustive]
+pub enum Effect {
+    /// Carry out this output.
+    Output(Output),
+    /// Send a message of the engine's own kind.
+    SendCustom {
+        /// The receiver.
+        to: NodeId,
+        /// The message.
+        message: CustomMessage,
+    },
 }
 
 /// An atomic change to a [`Disk`].
@@ -113,8 +130,17 @@ impl Host {
     }
 
     /// Removes and returns what the engine has done, in order.
+    pub fn take_effects(&mut self) -> Vec<Effect> {
+        std::mem::take(&mut self.0.effects)
+    }
+
+    /// Does what [`Host::take_effects`] does, but drops messages of the engine's own kinds.
     pub fn take_outputs(&mut self) -> Vec<Output> {
-        std::mem::take(&mut self.0.outputs)
+        let output = |effect| match effect {
+            Effect::Output(output) => Some(output),
+            Effect::SendCustom { .. } => None,
+        };
+        self.take_effects().into_iter().filter_map(output).collect()
     }
 }
 

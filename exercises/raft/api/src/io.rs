@@ -2,8 +2,10 @@
 
 use std::ops::Range;
 
-use crate::host::{MAX_OUTPUTS, Output, Write};
-use crate::{Answer, Command, Entry, Index, Message, Millis, NodeId, Snapshot, Term, Values};
+use crate::host::{Effect, MAX_OUTPUTS, Output, Write};
+use crate::{
+    Answer, Command, CustomMessage, Entry, Index, Message, Millis, NodeId, Snapshot, Term, Values,
+};
 
 /// The clock, the network, the disk, the state machine and the clients of one node.
 ///
@@ -13,7 +15,7 @@ use crate::{Answer, Command, Entry, Index, Message, Millis, NodeId, Snapshot, Te
 pub struct Io {
     pub(crate) now: Millis,
     pub(crate) random: u64,
-    pub(crate) outputs: Vec<Output>,
+    pub(crate) effects: Vec<Effect>,
     values: Values,
 }
 
@@ -41,6 +43,13 @@ impl Io {
     pub fn send(&mut self, to: NodeId, message: impl Into<Message>) {
         let message = message.into();
         self.output(Output::Send { to, message });
+    }
+
+    /// Sends a message of the engine's own kind, which arrives in
+    /// [`Node::receive_custom`](crate::Node::receive_custom).
+    #[track_caller]
+    pub fn send_custom(&mut self, to: NodeId, message: CustomMessage) {
+        self.record(Effect::SendCustom { to, message });
     }
 
     /// Executes the committed entry at `index` on the state machine, and returns its result.
@@ -109,10 +118,15 @@ impl Io {
 
     #[track_caller]
     fn output(&mut self, output: Output) {
+        self.record(Effect::Output(output));
+    }
+
+    #[track_caller]
+    fn record(&mut self, effect: Effect) {
         assert!(
-            self.outputs.len() < MAX_OUTPUTS,
+            self.effects.len() < MAX_OUTPUTS,
             "more than {MAX_OUTPUTS} outputs in one call: is this an endless loop?"
         );
-        self.outputs.push(output);
+        self.effects.push(effect);
     }
 }

@@ -6,11 +6,13 @@
 //!
 //! The names are those of figure 2 of the Raft paper (Ongaro and Ousterhout, 2014).
 
+mod custom;
 pub mod host;
 mod io;
 mod message;
 mod state;
 
+pub use custom::{CustomMessage, SenderRole};
 pub use io::Io;
 pub use message::{
     AppendEntries, AppendEntriesResponse, ConfirmLeader, ConfirmLeaderResponse, InstallSnapshot,
@@ -52,5 +54,8 @@ pub trait Node {
 
     /// The log is long: replace the applied entries with a snapshot (from stage 5).
     fn compact(&mut self, io: &mut Io);
+
+    /// A message of the engine's own kind has arrived. The course needs none.
+    fn receive_custom(&mut self, _io: &mut Io, _from: NodeId, _message: CustomMessage) {}
 }
 // ANCHOR_END: node

@@ -158,6 +158,22 @@ func (m InstallSnapshotResponse) SenderTerm() int { return m.Term }
 func (m ConfirmLeader) SenderTerm() int           { return m.Term }
 func (m ConfirmLeaderResponse) SenderTerm() int   { return m.Term }
 
+// CustomMessage is a message of the engine's own kind, such as a pre-vote. The course needs none.
+//
+// Term and Role are the sender's current ones. The roles are "follower", "pre_candidate",
+// "candidate" and "leader".
+type CustomMessage struct {
+	Kind string `json:"kind"`
+	Term int    `json:"term"`
+	Role string `json:"role"`
+	Body string `json:"body"`
+}
+
+// CustomReceiver is what a node must also implement if it calls SendCustom.
+type CustomReceiver interface {
+	ReceiveCustom(from NodeID, message CustomMessage)
+}
+
 // IO is the clock, the network, the disk, the state machine and the clients of one node.
 //
 // Calls take effect in order, and keep no reference to their arguments. Each Save call is atomic,
@@ -187,6 +203,11 @@ func (io *IO) Random(low, high int) int {
 // Send sends a message to another node.
 func (io *IO) Send(to NodeID, message Message) {
 	io.output("send", object{"to": int(to), "message": encodeMessage(message)})
+}
+
+// SendCustom sends a message of the engine's own kind.
+func (io *IO) SendCustom(to NodeID, message CustomMessage) {
+	io.output("send_custom", object{"to": int(to), "message": message})
 }
 
 // Note adds a line of your own to the run that the grader shows. It is never judged.

@@ -71,6 +71,8 @@ func Serve[N Node](start func(io *IO, id NodeID, peers []NodeID, disk Disk) N) {
 				nodes[c.Instance].Tick()
 			case "receive":
 				nodes[c.Instance].Receive(c.From, c.Message.value())
+			case "receive_custom":
+				any(nodes[c.Instance]).(CustomReceiver).ReceiveCustom(c.From, c.Message.CustomMessage)
 			case "request":
 				nodes[c.Instance].Request(c.Command)
 			case "compact":
@@ -120,7 +122,7 @@ func (io *IO) output(name string, fields object) {
 	io.outputs = append(io.outputs, encoded)
 }
 
-// In an anyMessage, exactly one field is set.
+// In an anyMessage, exactly one field is set. A CustomMessage has no tag, so it is embedded.
 type anyMessage struct {
 	RequestVote             *RequestVote
 	RequestVoteResponse     *RequestVoteResponse
@@ -130,12 +132,13 @@ type anyMessage struct {
 	InstallSnapshotResponse *InstallSnapshotResponse
 	ConfirmLeader           *ConfirmLeader
 	ConfirmLeaderResponse   *ConfirmLeaderResponse
+	CustomMessage
 }
 
 func (m anyMessage) value() Message {
 	fields := reflect.ValueOf(m)
 	for i := 0; i < fields.NumField(); i++ {
-		if field := fields.Field(i); !field.IsNil() {
+		if field := fields.Field(i); field.Kind() == reflect.Pointer && !field.IsNil() {
 			return field.Elem().Interface().(Message)
 		}
 	}

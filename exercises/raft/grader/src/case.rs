@@ -2,12 +2,10 @@
 
 use std::fmt;
 
-use course_api::Millis;
-
 use crate::Stage;
 use crate::cluster::{Action, Cluster, Record, Setup};
 use crate::engine::Engine;
-use crate::judge::Precautions;
+use crate::judge::{Evidence, Precautions};
 use crate::liveness;
 use crate::report::Report;
 use crate::rule::{Rule, Stop, Verdict, Violation};
@@ -81,9 +79,9 @@ pub(crate) enum Presentation {
 }
 
 pub(crate) struct Examiner<'a> {
-    engine: &'a Engine,
     presentation: Presentation,
-    timeout: Verdict<Millis>,
+    /// What all cases share, which is found out by trying the engine.
+    setup: Verdict<Setup<'a>>,
 }
 
 impl<'a> Examiner<'a> {
@@ -95,11 +93,16 @@ impl<'a> Examiner<'a> {
             seed: 0,
             timeout: 0,
             precautions: Precautions::Enforced,
+            evidence: Evidence::Messages,
         };
+        let setup = liveness::choose_evidence(setup).and_then(|evidence| {
+            let setup = Setup { evidence, ..setup };
+            let timeout = liveness::measure_timeout(setup)?;
+            Ok(Setup { timeout, ..setup })
+        });
         Examiner {
-            engine,
             presentation,
-            timeout: liveness::measure_timeout(setup),
+            setup,
         }
     }
 
@@ -110,17 +113,14 @@ impl<'a> Examiner<'a> {
             Case::Scenario(scenario) => (scenario.size, 0),
             Case::Seed(_, seed) => (chaos::size(seed), seed),
         };
-        let timeout = match &self.timeout {
-            Ok(timeout) => *timeout,
+        let setup = match &self.setup {
+            Ok(shared) => Setup {
+                stage: case.stage(),
+                size,
+                seed,
+                ..*shared
+            },
             Err(stop) => return violation(Err(stop.clone())).map(Report::without_run),
-        };
-        let setup = Setup {
-            engine: self.engine,
-            stage: case.stage(),
-            size,
-            seed,
-            timeout,
-            precautions: Precautions::Enforced,
         };
         let tell = |setup, detail| {
             before_telling();

@@ -6,11 +6,12 @@
 
 use std::collections::BTreeMap;
 
-use course_api::{ClientId, Message, Millis, NodeId, Term};
+use course_api::{ClientId, Millis, NodeId, Term};
 
 use crate::Stage;
 use crate::cluster::Action;
 use crate::judge::{Request, Role};
+use crate::message::Message;
 use crate::random::{Random, mix};
 use crate::rule::Verdict;
 use crate::simulation::{KEYS, Network, Simulation};

@@ -23,6 +23,8 @@ use crate::worker::{self, Finding, Job, NEWLINE, Outcome};
 const SEEDS: u64 = 300;
 /// The seeds of one check. A teacher's score has a point for each such batch.
 const BATCH: u64 = 100;
+/// How many of the last lines that the engine printed are shown in the terminal.
+const PRINTED_LINES: usize = 20;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Format {
@@ -44,10 +46,19 @@ struct Options {
     /// The teacher's secret, from which the seeds are derived. Empty for the public seeds.
     secret: String,
     format: Format,
+    /// Where a run is drawn. Its page has the same name, with `.html`.
     svg: Option<PathBuf>,
     /// How the user calls the tool, for the command that replays a run.
     tool: String,
     job: Job,
+}
+
+impl Options {
+    /// The command that runs `case` again.
+    fn replay(&self, case: Case) -> String {
+        let engine = &self.job.file_arguments;
+        format!("{} check {}{engine}", self.tool, case.arguments())
+    }
 }
 
 /// A scenario, those of an earlier stage, or a batch of seeds.
@@ -278,7 +289,7 @@ fn grade(options: &Options) -> Result<(String, bool), String> {
                     checks[outcomes.len() - 1].cases[finding.place],
                     finding,
                     options,
-                )?;
+                );
             }
             Ok((text, passes))
         }
@@ -321,33 +332,38 @@ fn overview(checks: &[Check], passed: usize, options: &Options) -> String {
         })
 }
 
-fn explanation(case: Case, finding: &Finding, options: &Options) -> Result<String, String> {
+fn explanation(case: Case, finding: &Finding, options: &Options) -> String {
     let mut text = format!("\n{}{}", finding.summary, finding.picture);
     if !finding.printed.is_empty() {
         text += "\nThe last lines that your code printed (io.note puts a line into the diagram):\n";
-        for line in &finding.printed {
-            let _ = writeln!(text, "  {line}");
+        let earlier = finding.printed.len().saturating_sub(PRINTED_LINES);
+        for line in finding.printed.range(earlier..) {
+            let _ = writeln!(text, "  {}", line.text);
         }
     }
     if finding.trace.is_empty() {
-        return Ok(text);
+        return text;
     }
-    let _ = writeln!(
-        text,
-        "\nReplay:  {} check {}{}",
-        options.tool,
-        case.arguments(),
-        options.job.file_arguments
-    );
+    let replay = options.replay(case);
+    let _ = writeln!(text, "\nReplay:  {replay}");
     if options.job.presentation != Presentation::Full {
         text += "         (add --full for the run before it was shortened)\n";
     }
     if let Some(path) = &options.svg {
-        draw(&finding.trace, path)
-            .map_err(|error| format!("cannot write {}: {error}", path.display()))?;
-        let _ = writeln!(text, "Picture: {}", path.display());
+        let page = path.with_extension("html");
+        let html = finding.page.complete(&finding.printed, &replay);
+        for (label, path, written) in [
+            ("Picture:", path, draw(&finding.trace, path)),
+            ("Page:", &page, fs::write(&page, html)),
+        ] {
+            // The report matters more than its files.
+            let _ = match written {
+                Ok(()) => writeln!(text, "{label:8} {}", path.display()),
+                Err(error) => writeln!(text, "{label:8} cannot write {}: {error}", path.display()),
+            };
+        }
     }
-    Ok(text)
+    text
 }
 
 fn draw(trace: &str, path: &Path) -> io::Result<()> {
@@ -372,11 +388,9 @@ fn score(check: &Check, outcome: &Outcome, took: Duration, options: &Options) ->
             "fail",
             it.mistake.as_str(),
             format!(
-                "{}Replay: {} check {}{}",
+                "{}Replay: {}",
                 it.summary,
-                options.tool,
-                check.cases[it.place].arguments(),
-                options.job.file_arguments
+                options.replay(check.cases[it.place])
             ),
         ),
         Outcome::Unjudged(why) => ("unjudged", "", why.clone()),

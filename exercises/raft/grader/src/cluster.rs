@@ -7,12 +7,13 @@ use std::collections::BTreeMap;
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::rc::Rc;
 
-use course_api::host::{Host, Output};
-use course_api::{Message, Millis, Node, NodeId};
+use course_api::host::{Effect, Host, Output};
+use course_api::{Millis, Node, NodeId};
 
 use crate::Stage;
 use crate::engine::Engine;
-use crate::judge::{Judge, Precautions, Request};
+use crate::judge::{Evidence, Judge, Precautions, Request};
+use crate::message::Message;
 use crate::nodes::PerNode;
 use crate::random::mix;
 use crate::rule::{Rule, Verdict};
@@ -33,6 +34,7 @@ pub(crate) struct Setup<'a> {
     /// The engine's longest election timeout, as measured.
     pub(crate) timeout: Millis,
     pub(crate) precautions: Precautions,
+    pub(crate) evidence: Evidence,
 }
 
 /// One event on one node.
@@ -109,7 +111,7 @@ impl<'a> Cluster<'a> {
     pub(crate) fn new(setup: Setup<'a>) -> Self {
         Cluster {
             setup,
-            judge: Judge::new(setup.stage, setup.size, setup.precautions),
+            judge: Judge::new(setup.stage, setup.size, setup.precautions, setup.evidence),
             sent: Vec::new(),
             records: Vec::new(),
             story: None,
@@ -136,7 +138,7 @@ impl<'a> Cluster<'a> {
             self.judge.ticked(node);
         }
         if let Some(story) = &mut self.story {
-            story.now = step.time;
+            (story.now, story.call) = (step.time, engine.calls() + 1);
         }
         let seed = mix(self.setup.seed, step.id);
         let called = match (&mut step.action, &mut self.running[node]) {
@@ -177,15 +179,20 @@ impl<'a> Cluster<'a> {
                 tell(&mut self.story, |story| story.delivery(place, envelope));
                 (*origin, envelope.is_delivered) = (envelope.origin, true);
                 self.judge.delivered(origin.from, node, &envelope.message);
-                let message = Message::clone(&envelope.message);
-                engine.call(node, "receive", || {
-                    raft.receive(host.io(step.time, seed), origin.from, message);
+                let message = &envelope.message;
+                let method = if message.is_custom() {
+                    "receive_custom"
+                } else {
+                    "receive"
+                };
+                engine.call(node, method, || {
+                    message.pass_to(&mut **raft, host.io(step.time, seed), origin.from);
                 })
             }
         };
         let outputs = self.running[node]
             .as_mut()
-            .map(|(_, host)| host.take_outputs());
+            .map(|(_, host)| host.take_effects());
         let outputs = outputs.unwrap_or_default();
         let (id, crash_after) = (step.id, step.crash_after);
         self.records.push(Record {
@@ -194,10 +201,12 @@ impl<'a> Cluster<'a> {
         });
         if called.is_err() {
             // The notes that lead up to a panic help to explain it.
-            for output in outputs.iter().filter(|it| matches!(it, Output::Note(_))) {
-                tell(&mut self.story, |story| {
-                    story.output(node, output, &self.judge);
-                });
+            for effect in &outputs {
+                if let Effect::Output(note @ Output::Note(_)) = effect {
+                    tell(&mut self.story, |story| {
+                        story.output(node, note, &self.judge)
+                    });
+                }
             }
             return called;
         }
@@ -208,7 +217,10 @@ impl<'a> Cluster<'a> {
         let (engine, now) = (self.setup.engine, self.judge.now);
         let peers = self.running.ids().filter(|id| *id != node).collect();
         let disk = self.judge.nodes[node].disk.clone();
-        tell(&mut self.story, |story| story.start(node, &disk));
+        tell(&mut self.story, |story| {
+            story.start(node, &disk);
+            story.observe(node, &self.judge);
+        });
         let mut host = Host::default();
         let raft = engine.call(node, "start", || {
             (engine.start)(host.io(now, seed), node, peers, disk)
@@ -221,14 +233,13 @@ impl<'a> Cluster<'a> {
         &mut self,
         step: u64,
         node: NodeId,
-        outputs: Vec<Output>,
+        effects: Vec<Effect>,
         crash_after: Option<usize>,
     ) -> Verdict {
-        let first = self.sent.len();
         let mut left = crash_after.unwrap_or(usize::MAX);
-        for output in outputs {
+        for effect in effects {
             // Adding a note must not move the crash.
-            if !matches!(output, Output::Note(_)) {
+            if !is_note(&effect) {
                 let Some(fewer) = left.checked_sub(1) else {
                     self.owes_answer = self.judge.returned(node);
                     self.crash(node, "crashes in the middle of this call");
@@ -236,33 +247,22 @@ impl<'a> Cluster<'a> {
                 };
                 left = fewer;
             }
-            tell(&mut self.story, |story| {
-                story.output(node, &output, &self.judge);
-            });
-            let verdict = self.judge.output(node, &output);
-            if let Output::Send { to, message } = output {
-                let view = &self.judge.nodes[node];
-                tell(&mut self.story, |story| {
-                    story.sends(node, view, to, &message, self.sent.len(), verdict.is_err());
-                });
-                verdict?;
-                let nth = self.sent[first..].iter().filter(|it| it.to == to).count();
-                self.first_sent.entry(step).or_insert(first);
-                self.sent.push(Envelope {
-                    origin: Origin {
-                        step,
-                        nth,
-                        from: node,
-                        name: message.name(),
-                    },
-                    to,
-                    time: self.judge.now,
-                    message: Rc::new(message),
-                    is_delivered: false,
-                });
-                self.check_flood()?;
-            } else {
-                verdict?;
+            match effect {
+                Effect::Output(Output::Send { to, message }) => {
+                    self.send(step, node, to, message.into())?;
+                }
+                Effect::SendCustom { to, message } => {
+                    self.send(step, node, to, Message::Custom(message))?;
+                }
+                Effect::Output(output) => {
+                    tell(&mut self.story, |story| {
+                        story.output(node, &output, &self.judge);
+                    });
+                    let verdict = self.judge.output(node, &output);
+                    tell(&mut self.story, |story| story.observe(node, &self.judge));
+                    verdict?;
+                }
+                _ => {}
             }
         }
         self.owes_answer = self.judge.returned(node);
@@ -272,10 +272,35 @@ impl<'a> Cluster<'a> {
         Ok(())
     }
 
+    fn send(&mut self, step: u64, from: NodeId, to: NodeId, message: Message) -> Verdict {
+        let verdict = self.judge.sent(from, to, &message);
+        let place = self.sent.len();
+        tell(&mut self.story, |story| {
+            story.sends(from, &self.judge, to, &message, place, verdict.is_err());
+        });
+        verdict?;
+        let first = *self.first_sent.entry(step).or_insert(place);
+        self.sent.push(Envelope {
+            origin: Origin {
+                step,
+                nth: self.sent[first..].iter().filter(|it| it.to == to).count(),
+                from,
+                name: message.name(),
+            },
+            to,
+            time: self.judge.now,
+            message: Rc::new(message),
+            is_delivered: false,
+        });
+        self.check_flood()
+    }
+
     fn crash(&mut self, node: NodeId, words: &str) {
         self.running[node] = None;
         self.judge.crashed(node);
-        tell(&mut self.story, |story| story.crash(node, words));
+        tell(&mut self.story, |story| {
+            story.crash(node, words, &self.judge)
+        });
     }
 
     fn check_flood(&self) -> Verdict {
@@ -337,11 +362,12 @@ fn find(
     })
 }
 
-fn hash(outputs: &[Output]) -> Option<u64> {
-    let mut judged = outputs
-        .iter()
-        .filter(|it| !matches!(it, Output::Note(_)))
-        .peekable();
+fn is_note(effect: &Effect) -> bool {
+    matches!(effect, Effect::Output(Output::Note(_)))
+}
+
+fn hash(outputs: &[Effect]) -> Option<u64> {
+    let mut judged = outputs.iter().filter(|it| !is_note(it)).peekable();
     judged.peek()?;
     let mut hasher = DefaultHasher::new();
     judged.for_each(|output| output.hash(&mut hasher));

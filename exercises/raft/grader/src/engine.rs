@@ -3,13 +3,17 @@
 //! A call that hangs or ends the process cannot be caught here. So calls are numbered: `worker`
 //! finds out which one it was, and runs the case again with that number as the fatal call.
 
-use std::cell::{Cell, RefCell};
+use std::cell::{Cell, OnceCell, RefCell};
 use std::panic::{self, AssertUnwindSafe};
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use course_api::{Disk, Io, Node, NodeId};
 
-use crate::rule::{Rule, Verdict};
+use crate::rule::{Rule, Verdict, Violation};
+use crate::story::printable;
+
+/// An error with several lines shows at most this many from its beginning, and as many from its end.
+const TRACE_LINES: usize = 15;
 
 /// The number of the call that is under way, or 0. The watchdog's thread reads it.
 pub(crate) static CURRENT_CALL: AtomicU64 = AtomicU64::new(0);
@@ -115,8 +119,8 @@ pub(crate) struct Engine {
     pub(crate) start: Start,
     /// The number of a call that is not made, because it is known to end the process.
     pub(crate) fatal: Option<(u64, &'static Death)>,
-    /// Is told the number of each call before it is made.
-    pub(crate) announce: Option<Box<dyn Fn(u64)>>,
+    /// Is told the number and the node of each call before it is made, once it is set.
+    pub(crate) announce: OnceCell<Box<dyn Fn(u64, NodeId)>>,
     calls: Cell<u64>,
 }
 
@@ -141,9 +145,14 @@ impl Engine {
         Engine {
             start,
             fatal: None,
-            announce: None,
+            announce: OnceCell::new(),
             calls: Cell::new(0),
         }
+    }
+
+    /// How many calls have been made.
+    pub(crate) fn calls(&self) -> u64 {
+        self.calls.get()
     }
 
     /// Runs `call`, which calls the method `method` of `node`.
@@ -165,19 +174,15 @@ impl Engine {
                 .mistake(death.mistake.as_str())
                 .stop();
         }
-        if let Some(announce) = &self.announce {
-            announce(number);
+        if let Some(announce) = self.announce.get() {
+            announce(number, node);
         }
         CURRENT_CALL.store(number, Ordering::Relaxed);
         let result = panic::catch_unwind(AssertUnwindSafe(call));
         CURRENT_CALL.store(0, Ordering::Relaxed);
         result.or_else(|payload| {
             if let Some(Exception(error)) = payload.downcast_ref() {
-                let seen = format!("`{method}` of n{node} fails: {error}");
-                return Rule::Panic
-                    .broken(seen)
-                    .mistake(mistake_behind(error))
-                    .stop();
+                return failure(&format!("`{method}` of n{node} fails"), error).stop();
             }
             let (message, place) = PANIC.take();
             if message.starts_with("not yet implemented") || message.starts_with("not implemented")
@@ -185,12 +190,27 @@ impl Engine {
                 let seen = format!("`{method}` of n{node} reaches {place}: {message}");
                 return Rule::Unfinished.broken(seen).stop();
             }
-            let seen = format!("`{method}` of n{node} panics at {place}: {message}");
-            Rule::Panic
-                .broken(seen)
-                .mistake(mistake_behind(&message))
-                .stop()
+            failure(
+                &format!("`{method}` of n{node} panics at {place}"),
+                &message,
+            )
+            .stop()
         })
+    }
+}
+
+/// The violation for a panic or an exception. A stack trace keeps its lines.
+fn failure(what: &str, error: &str) -> Violation {
+    let mut lines: Vec<_> = error.trim_end().lines().map(printable).collect();
+    let seen = format!("{what}: {}", lines.first().map_or("", |it| it.trim()));
+    if lines.len() > 2 * TRACE_LINES {
+        lines.splice(TRACE_LINES..lines.len() - TRACE_LINES, ["…".to_owned()]);
+    } else if lines.len() == 1 {
+        lines.clear();
+    }
+    Violation {
+        trace: lines.join("\n"),
+        ..Rule::Panic.broken(seen).mistake(mistake_behind(error))
     }
 }
 

@@ -9,6 +9,7 @@
 //! | module | purpose |
 //! |---|---|
 //! | `cluster` | carries out *steps*, each one call of one node, and records them |
+//! | `message` | a message of the course, or of the engine's own kind |
 //! | `judge` | checks every output against the safety rules |
 //! | `rule` | the rules, with their sections in the paper |
 //! | `simulation` | produces steps: virtual time and a faulty network |
@@ -18,6 +19,7 @@
 //! | `case` | runs a scenario or a seed, and examines its failure |
 //! | `shrink` | removes the steps that a failure does not need |
 //! | `story`, `report` | turn a run into a trace, and a failure into text |
+//! | `page` | turns a failure into a web page |
 //! | `engine`, `worker`, `watchdog` | survive an engine that panics, hangs or crashes its process |
 //! | `program` | the program `raft-grader`, for engines in any language |
 //! | `cli` | the list of checks, and the output |
@@ -30,7 +32,9 @@ mod cluster;
 mod engine;
 mod judge;
 mod liveness;
+mod message;
 mod nodes;
+mod page;
 #[cfg(feature = "programs")]
 mod program;
 mod random;

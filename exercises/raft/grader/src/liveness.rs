@@ -8,14 +8,17 @@
 //!   election timeouts. This takes at most [`allowance`].
 //! - Each command, and each compaction, then takes at most that long again.
 
-use course_api::{Command, Message, Millis, NodeId, Operation, TICK, Term};
+use course_api::{Command, Millis, NodeId, Operation, TICK, Term};
 
 use crate::Stage;
 use crate::cluster::{Action, Cluster, Envelope, Setup};
-use crate::judge::{Request, SNAPSHOT_NOT_RESTORED, acknowledged};
+use crate::judge::{
+    Evidence, REFUSES_ITS_LEADER, Request, Role, SNAPSHOT_NOT_RESTORED, acknowledged,
+};
+use crate::message::Message;
 use crate::nodes::{PerNode, names};
 use crate::random::{Random, mix};
-use crate::rule::{Rule, Stop, Verdict};
+use crate::rule::{Rule, Stop, Verdict, Violation};
 use crate::simulation::{KEYS, Network, Recovery, Simulation, Ticks};
 use crate::story::describe_command;
 
@@ -32,8 +35,39 @@ const LOGS_COMPARED_WRONGLY: &str = "The voter demands too much, such as both a 
                                      matter only if the last terms are equal, and an equal log is \
                                      up to date.";
 
+/// Finds out whether the engine uses any of the course's messages to elect a leader. An engine that
+/// sends nothing at all counts as one that does.
+pub(crate) fn choose_evidence(setup: Setup<'_>) -> Verdict<Evidence> {
+    let mut simulation = Simulation::new(Cluster::new(Setup {
+        size: 3,
+        evidence: Evidence::Writes,
+        ..setup
+    }));
+    let is_standard = |it: &Envelope| !it.message.is_custom();
+    let verdict = simulation.start_all().and_then(|()| {
+        simulation.run_until(MAX_TIMEOUT, |it| {
+            it.cluster.sent.last().is_some_and(is_standard) || it.leader_among(&[1, 2, 3]).is_some()
+        })
+    });
+    stop_if_fatal(verdict)?;
+    let sent = &simulation.cluster.sent;
+    Ok(if sent.is_empty() || sent.iter().any(is_standard) {
+        Evidence::Messages
+    } else {
+        Evidence::Writes
+    })
+}
+
+/// Passes on only the violation of a call that ends the worker. The cases find all others again.
+fn stop_if_fatal(verdict: Verdict<bool>) -> Verdict<bool> {
+    match verdict {
+        Err(Stop::Broken(it)) if matches!(it.rule, Rule::Returns | Rule::Protocol) => it.stop(),
+        verdict => Ok(verdict.unwrap_or(false)),
+    }
+}
+
 /// Measures the engine's longest election timeout on nodes that hear nothing. A violation ends
-/// the measurement; the cases will find it again.
+/// the measurement.
 pub(crate) fn measure_timeout(setup: Setup<'_>) -> Verdict<Millis> {
     let mut longest = MIN_TIMEOUT;
     for seed in 0..6 {
@@ -50,7 +84,11 @@ pub(crate) fn measure_timeout(setup: Setup<'_>) -> Verdict<Millis> {
             simulation.run_until(MAX_TIMEOUT, |it| {
                 for (node, view) in it.cluster.judge.nodes.iter() {
                     let (term, time) = campaigns[node].last().copied().unwrap_or_default();
-                    if view.campaigned.is_some() && view.term > term {
+                    let is_new = match view.role {
+                        Role::PreCandidate => view.campaigned > Some(time),
+                        _ => view.campaigned.is_some() && view.term > term,
+                    };
+                    if is_new {
                         longest = longest.max(it.now - time);
                         campaigns[node].push((view.term, it.now));
                     }
@@ -58,12 +96,8 @@ pub(crate) fn measure_timeout(setup: Setup<'_>) -> Verdict<Millis> {
                 campaigns.iter().all(|(_, own)| own.len() >= elections)
             })
         });
-        match measured {
-            Ok(true) => {}
-            Err(Stop::Broken(it)) if matches!(it.rule, Rule::Returns | Rule::Protocol) => {
-                return it.stop();
-            }
-            _ => break,
+        if !stop_if_fatal(measured)? {
+            break;
         }
     }
     Ok(longest)
@@ -432,9 +466,8 @@ impl Simulation<'_> {
             };
             group.iter().filter(has_sent).count()
         };
-        let leaders =
-            senders(|it| matches!(it, Message::AppendEntries(_) | Message::InstallSnapshot(_)));
-        let candidates = senders(|it| matches!(it, Message::RequestVote(_)));
+        let leaders = senders(|it| it.role() == Some(Role::Leader));
+        let candidates = senders(|it| it.role() == Some(Role::Candidate));
         let is_request = |it: &&&Envelope| matches!(*it.message, Message::RequestVote(_));
         let requests: Vec<_> = recent.iter().filter(is_request).collect();
         let is_tied = |one: &&&Envelope| {
@@ -453,6 +486,17 @@ impl Simulation<'_> {
                 "leaders are elected, but elections keep starting",
                 "A leader must send heartbeats well within the election timeout, and each must \
                  reset the follower's election timer. A leader itself starts no election.",
+            )
+        } else if candidates == 0 && senders(|it| it.role() == Some(Role::PreCandidate)) > 0 {
+            (
+                "no pre-vote succeeds",
+                "A node must grant a pre-vote if it would grant the vote and has not heard from a \
+                 leader for an election timeout. A refusal must tell the sender of a newer term.",
+            )
+        } else if candidates > 0 && self.cluster.judge.evidence == Evidence::Writes {
+            (
+                "no candidate wins",
+                "A node must name the role `leader` in its messages once it has won.",
             )
         } else if candidates == 0 {
             (
@@ -546,6 +590,10 @@ impl Simulation<'_> {
                 "The request begins inside the follower's snapshot. The follower must skip the entries \
                  that the snapshot covers, and accept the rest."
             }
+            (
+                Some(Message::AppendEntries(request)),
+                Some(Message::AppendEntriesResponse(response)),
+            ) if request.prev_log_index == 0 && !response.success => REFUSES_ITS_LEADER,
             (_, Some(response)) if acknowledged(response).is_some() => {
                 "The leader must keep sending the entries from next_index on, also with \
                  heartbeats, and advance next_index when they are acknowledged."
@@ -567,6 +615,15 @@ impl Simulation<'_> {
     ) -> Verdict {
         let judge = &self.cluster.judge;
         let lagging = self.lagging(group, command);
+        let is_read = command.is_some_and(|it| matches!(it.operation, Operation::Get { .. }));
+        if judge.evidence == Evidence::Writes {
+            let what = if lagging.is_empty() || is_read {
+                "has no answer".to_owned()
+            } else {
+                format!("is not applied by {}", names(lagging))
+            };
+            return incomplete(command, &what, limit).stop();
+        }
         let recent = self.recent(group, limit / 3);
         let is_sent = judge.commands_of(leader).any(|(_, it)| Some(it) == command);
         let accepts = |node: NodeId| {
@@ -581,7 +638,6 @@ impl Simulation<'_> {
         let stalled = group.iter().copied().find(|node| {
             (behind == Some(*node) || !is_sent) && is_sent_acknowledged_entries(*node, &recent)
         });
-        let is_read = command.is_some_and(|it| matches!(it.operation, Operation::Get { .. }));
         let is_unrestored = |node: &NodeId| {
             let index = command.and_then(|it| judge.index_of(it));
             index.is_some_and(|index| index <= self.view(*node).disk.snapshot.last_index)
@@ -641,10 +697,14 @@ impl Simulation<'_> {
                  up to it, also after a heartbeat.",
             )
         };
-        let command = command.map(describe_command).unwrap_or_default();
-        let seen = format!("after {} s without faults, {command} {what}", limit / 1000);
-        Rule::Progress.broken(seen).mistake(mistake).stop()
+        incomplete(command, &what, limit).mistake(mistake).stop()
     }
+}
+
+fn incomplete(command: Option<&Command>, what: &str, limit: Millis) -> Violation {
+    let command = command.map(describe_command).unwrap_or_default();
+    let seen = format!("after {} s without faults, {command} {what}", limit / 1000);
+    Rule::Progress.broken(seen)
 }
 
 /// Whether the last `AppendEntries` to `node` has entries, and it has acknowledged all of them.

@@ -7,10 +7,11 @@ use diagram::{KeepAlive, Trace};
 
 use crate::Stage;
 use crate::case::Case;
-use crate::judge::Judge;
+use crate::judge::{Evidence, Judge};
+use crate::page::{Heading, Page};
 use crate::rule::{Rule, Violation};
 use crate::simulation::Simulation;
-use crate::story::{Detail, printable};
+use crate::story::{Detail, Steps, printable};
 
 /// The width of the text, in columns.
 const WIDTH: usize = 80;
@@ -23,8 +24,17 @@ pub(crate) struct Report {
     cause: Option<(Millis, Violation)>,
     /// The line above the diagram.
     title: String,
-    /// The trace without its first lines.
-    events: Option<String>,
+    run: Option<Run>,
+}
+
+/// A run in the forms in which it is shown.
+struct Run {
+    /// The lines of a trace that name the nodes and the unit.
+    header: String,
+    events: String,
+    steps: Steps,
+    detail: Detail,
+    has_disks: bool,
     logs: String,
 }
 
@@ -54,14 +64,14 @@ impl Report {
                 ),
                 (_, None) => "The run. Messages that are not shown are lost.".to_owned(),
             },
-            events: story.map(|it| {
-                format!(
-                    "# nodes: {}\n# unit: ms\n{}",
-                    nodes.join(" "),
-                    it.events(detail, ending)
-                )
+            run: story.map(|it| Run {
+                header: format!("# nodes: {}\n# unit: ms\n", nodes.join(" ")),
+                events: it.events(detail, ending),
+                steps: it.steps(detail, ending),
+                detail,
+                has_disks: cluster.judge.stage >= Stage::Persistence,
+                logs: logs(&cluster.judge),
             }),
-            logs: story.map(|_| logs(&cluster.judge)).unwrap_or_default(),
             cause: ending.and_then(|it| cluster.judge.cause_of(it)).cloned(),
             violation,
         }
@@ -72,8 +82,7 @@ impl Report {
             violation: Some(violation),
             cause: None,
             title: String::new(),
-            events: None,
-            logs: String::new(),
+            run: None,
         }
     }
 
@@ -99,50 +108,83 @@ impl Report {
             ),
             None => format!("The run of {case}"),
         };
-        let events = self.events.as_ref()?;
+        let Run { header, events, .. } = self.run.as_ref()?;
         Some(format!(
-            "# trace 1\n# title: {title}\n# command: {}\n{events}",
+            "# trace 1\n# title: {title}\n# command: {}\n{header}{events}",
             printable(command)
         ))
     }
 
     /// The rule, the evidence and the likely mistake.
     pub(crate) fn summary(&self, case: Case) -> String {
-        let Some(violation) = &self.violation else {
-            return format!("The engine passes {case}.\n");
+        let mut text = match &self.violation {
+            Some(it) if it.rule == Rule::Unfinished => return field("To do", &it.seen),
+            Some(_) => format!("{}.\n\n", self.verdict(case)),
+            None => return format!("{}.\n", self.verdict(case)),
         };
-        let mut text = match violation.rule {
-            Rule::Unfinished => field("To do", &violation.seen),
-            rule => {
-                let mut name = case.to_string();
-                name[..1].make_ascii_uppercase();
-                format!(
-                    "{name} breaks a rule.\n\n{}{}",
-                    field("Rule", &cite(rule)),
-                    field("Seen", &format!("{}.", violation.seen))
-                )
-            }
-        };
-        if let Some((time, cause)) = &self.cause {
-            text += &field("Cause", &format!("At {time} ms, {}.", cause.seen));
-            text += &field("Rule", &cite(cause.rule));
+        for (label, words, _) in self.fields() {
+            text += &field(label, &words);
         }
-        if let Some(mistake) = self.mistake() {
-            text += &field("Likely", mistake);
+        for (place, line) in self.error().lines().enumerate() {
+            let label = if place == 0 { "Error:" } else { "" };
+            let _ = writeln!(text, "  {label:8}{line}");
         }
         text
     }
 
+    fn verdict(&self, case: Case) -> String {
+        if self.violation.is_none() {
+            return format!("The engine passes {case}");
+        }
+        let mut name = case.to_string();
+        name[..1].make_ascii_uppercase();
+        format!("{name} breaks a rule")
+    }
+
+    /// Each paragraph of the summary, with its label, and with its rule if it cites one.
+    fn fields(&self) -> Vec<(&'static str, String, Option<Rule>)> {
+        let mut fields = Vec::new();
+        if let Some(Violation { rule, seen, .. }) = &self.violation {
+            fields.push(("Rule", cite(*rule), Some(*rule)));
+            fields.push(("Seen", printable(&format!("{seen}.")), None));
+        }
+        if let Some((time, Violation { rule, seen, .. })) = &self.cause {
+            fields.push(("Cause", printable(&format!("At {time} ms, {seen}.")), None));
+            fields.push(("Rule", cite(*rule), Some(*rule)));
+        }
+        fields.extend(self.mistake().map(|it| ("Likely", it.to_owned(), None)));
+        fields
+    }
+
+    fn error(&self) -> &str {
+        self.violation.as_ref().map_or("", |it| &it.trace)
+    }
+
     /// The diagram and the logs, each after an empty line.
     pub(crate) fn picture(&self, columns: usize) -> String {
-        let Some(events) = &self.events else {
+        let Some(run) = &self.run else {
             return String::new();
         };
+        let events = format!("{}{}", run.header, run.events);
         let diagram = match Trace::parse(&format!("# trace 1\n# title: {}\n{events}", self.title)) {
             Ok(trace) => diagram::text(&trace, columns, KeepAlive::Folded),
-            Err(_) => events.clone(),
+            Err(_) => events,
         };
-        format!("\n{diagram}{}", self.logs)
+        format!("\n{diagram}{}", run.logs)
+    }
+
+    pub(crate) fn page(&self, case: Case) -> Option<Page> {
+        let run = self.run.as_ref()?;
+        let heading = Heading {
+            title: &format!("raft.{} · {}", case.stage().number(), self.verdict(case)),
+            fields: &self.fields(),
+            trace: self.error(),
+            caption: match run.detail {
+                Detail::Short => "Messages that are not shown are lost.",
+                Detail::Full => "This is the run before it was shortened.",
+            },
+        };
+        Page::new(&heading, &run.header, &run.steps, run.has_disks)
     }
 }
 
@@ -184,8 +226,11 @@ fn logs(judge: &Judge) -> String {
         return String::new();
     }
     let indexes = (last.saturating_sub(MAX_INDEXES) + 1)..=last;
-    let mut text =
-        "\nThe term of each entry that the nodes have sent or acknowledged:\n  index".to_owned();
+    let verbs = match judge.evidence {
+        Evidence::Messages => "sent or acknowledged",
+        Evidence::Writes => "saved",
+    };
+    let mut text = format!("\nThe term of each entry that the nodes have {verbs}:\n  index");
     for index in indexes.clone() {
         let _ = write!(text, "{index:4}");
     }

@@ -20,6 +20,8 @@ pub(crate) struct Violation {
     pub(crate) seen: String,
     /// The common mistake that fits the evidence.
     pub(crate) mistake: Option<&'static str>,
+    /// The engine's own error, if it has several lines.
+    pub(crate) trace: String,
 }
 
 impl Violation {
@@ -78,6 +80,7 @@ impl Rule {
             rule: self,
             seen,
             mistake: None,
+            trace: String::new(),
         }
     }
 
@@ -131,6 +134,38 @@ impl Rule {
             Rule::Compaction => "S1",
             _ => return None,
         })
+    }
+
+    /// The section of the book that explains the rule.
+    pub(crate) fn explanation(self) -> &'static str {
+        match self {
+            Rule::Terms => "tour/elections.html#newer-term",
+            Rule::ElectionTimer => "tour/elections.html#split-vote",
+            Rule::OneVote | Rule::MajorityElects | Rule::ElectionSafety => {
+                "tour/elections.html#one-vote"
+            }
+            Rule::StableLeader => "tour/elections.html#roles",
+            Rule::LogMatching | Rule::ConsistencyCheck => "tour/log.html#consistency-check",
+            Rule::LeaderAppendOnly => "tour/log.html#repair",
+            Rule::KeepEntries => "tour/log.html#late-message",
+            Rule::MajorityCommits | Rule::CommitsStay | Rule::Progress => {
+                "tour/log.html#replication"
+            }
+            Rule::ApplyInOrder => "tour/copies.html#state-machine",
+            Rule::StateMachineSafety => "tour/safety.html#state-machine-safety",
+            Rule::ElectionRestriction => "tour/candidates.html#election-restriction",
+            Rule::CurrentTermCommits => "tour/commit.html#commit-rule",
+            Rule::LeaderCompleteness => "tour/safety.html#goal",
+            Rule::Persistence => "tour/clients.html#persistence",
+            Rule::Snapshots | Rule::Compaction => "tour/safety.html#snapshots",
+            Rule::ExactlyOnce => "tour/clients.html#retries",
+            Rule::Linearizability => "tour/clients.html#reads",
+            Rule::Protocol => "course/protocol.html#answers",
+            Rule::Interface | Rule::Unfinished | Rule::Panic | Rule::Returns => {
+                "course/introduction.html#api"
+            }
+            Rule::Flood | Rule::Determinism => "course/introduction.html#grader",
+        }
     }
 
     /// The rule's name, its place in the Raft paper (empty for the course's own rules), and what

@@ -8,11 +8,12 @@ mod steps;
 
 use std::collections::BTreeMap;
 
-use course_api::{Message, NodeId};
+use course_api::NodeId;
 
 use crate::Stage;
 use crate::cluster::{Action, Envelope};
 use crate::judge::{Request, Role};
+use crate::message::Message;
 use crate::rule::Verdict;
 use crate::simulation::{Recovery, Simulation};
 
@@ -86,7 +87,7 @@ pub(crate) const SCENARIOS: &[Scenario] = {
 };
 
 fn is_vote_request(envelope: &Envelope) -> bool {
-    matches!(*envelope.message, Message::RequestVote(_))
+    envelope.message.role() == Some(Role::Candidate)
 }
 
 fn is_vote(envelope: &Envelope) -> bool {

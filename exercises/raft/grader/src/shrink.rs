@@ -1,9 +1,10 @@
 //! Removes the steps that a failure does not need, by delta debugging (Zeller and Hildebrandt,
 //! 2002): leave out a piece, and keep the result if it still fails in the same way.
 
-use course_api::{Message, Millis};
+use course_api::Millis;
 
 use crate::cluster::{Action, Cluster, Record, Setup, Step};
+use crate::message::Message;
 use crate::rule::{Stop, Verdict, Violation};
 use crate::simulation::{Recovery, Simulation};
 use crate::story::Story;

@@ -4,11 +4,12 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeSet, BinaryHeap};
 
-use course_api::{ClientId, Message, Millis, NodeId, Operation, TICK};
+use course_api::{ClientId, Millis, NodeId, Operation, TICK};
 
 use crate::Stage;
 use crate::cluster::{Action, Cluster, Envelope, Setup, Step};
 use crate::judge::{Position, Request, Role, View};
+use crate::message::Message;
 use crate::nodes::{PerNode, names};
 use crate::random::Random;
 use crate::rule::Verdict;
@@ -230,11 +231,8 @@ impl<'a> Simulation<'a> {
                 return Ok(());
             }
         }
-        let is_from_leader = matches!(
-            **message,
-            Message::AppendEntries(_) | Message::InstallSnapshot(_) | Message::ConfirmLeader(_)
-        );
-        let is_current = is_from_leader && message.term() >= self.view(to).term;
+        let is_current =
+            message.role() == Some(Role::Leader) && message.term() >= self.view(to).term;
         self.act(to, Action::Deliver(origin))?;
         if is_current || self.cluster.owes_answer {
             self.busy_until[to] = self.now + 3 * TICK;

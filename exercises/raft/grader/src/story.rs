@@ -4,11 +4,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 
 use course_api::host::{Output, Write};
-use course_api::{Answer, Command, Disk, Entry, Index, Message, Millis, NodeId, Operation, Term};
+use course_api::{Answer, Command, Disk, Entry, Index, Millis, NodeId, Operation, Term};
 
 use crate::Stage;
 use crate::cluster::Envelope;
-use crate::judge::{Judge, Position, Role, View};
+use crate::judge::{Judge, Position, Role};
+use crate::message::Message;
+use crate::page::NodeState;
 use crate::rule::{Rule, Violation};
 
 /// Longer lines are cut, in characters.
@@ -16,10 +18,17 @@ const MAX_LINE: usize = 400;
 /// A message shows at most this many of its entries.
 const MAX_ENTRIES: usize = 3;
 
+/// The body of a custom message is cut after this many characters.
+const MAX_BODY: usize = 120;
+
 /// A short story shows at most this many events, apart from a wait that fails.
 const MAX_EVENTS: usize = 70;
-/// The number of events that are shown of a wait that fails.
+/// The number of events that a short story shows of a wait that fails.
 const WAIT_LINES: usize = 10;
+/// A page shows at most this many events from the beginning of a run, and from its end.
+const PAGE_ENDS: (usize, usize) = (300, 700);
+/// The number of events that a page shows of a wait that fails.
+const PAGE_WAIT_LINES: usize = 60;
 /// Fewer events than this are not worth leaving out.
 const MIN_GAP: usize = 5;
 
@@ -35,6 +44,7 @@ pub(crate) enum Detail {
 #[derive(Debug)]
 struct Line {
     time: Millis,
+    call: u64,
     text: String,
     kind: Kind,
 }
@@ -60,10 +70,32 @@ enum Kind {
     Heartbeat,
 }
 
+/// A change of a node's state.
+#[derive(Debug)]
+struct Observation {
+    /// The number of lines before it.
+    after: usize,
+    call: u64,
+    state: NodeState,
+}
+
+/// A run as the steps of a page.
+pub(crate) struct Steps {
+    /// The trace's events. Each is a step, and the first has the number 1.
+    pub(crate) events: String,
+    /// For each step, the number of the engine's call that it belongs to.
+    pub(crate) calls: Vec<u64>,
+    /// Each state, with the step from which it holds.
+    pub(crate) states: Vec<(usize, NodeState)>,
+}
+
 #[derive(Debug, Default)]
 pub(crate) struct Story {
     pub(crate) now: Millis,
+    /// The number of the engine's current call.
+    pub(crate) call: u64,
     lines: Vec<Line>,
+    observations: Vec<Observation>,
     /// The number of lines before the latest wait for progress.
     focus: usize,
     /// The number of lines before the latest recovery.
@@ -78,6 +110,7 @@ impl Story {
     fn push(&mut self, kind: Kind, text: String) {
         self.lines.push(Line {
             time: self.now,
+            call: self.call,
             text,
             kind,
         });
@@ -114,8 +147,25 @@ impl Story {
         self.push(Kind::Lane(node), text);
     }
 
-    pub(crate) fn crash(&mut self, node: NodeId, words: &str) {
+    pub(crate) fn crash(&mut self, node: NodeId, words: &str, judge: &Judge) {
         self.push(Kind::Lane(node), format!("n{node}: {words}"));
+        self.record(NodeState::of(node, judge).crashed());
+    }
+
+    /// Records what the judge now knows about `node`, which is up.
+    pub(crate) fn observe(&mut self, node: NodeId, judge: &Judge) {
+        self.record(NodeState::of(node, judge));
+    }
+
+    fn record(&mut self, state: NodeState) {
+        let mut earlier = self.observations.iter().rev().map(|it| &it.state);
+        if earlier.find(|it| it.node == state.node) != Some(&state) {
+            self.observations.push(Observation {
+                after: self.lines.len(),
+                call: self.call,
+                state,
+            });
+        }
     }
 
     pub(crate) fn request(&mut self, node: NodeId, command: &Command, is_retry: bool) {
@@ -194,7 +244,7 @@ impl Story {
     pub(crate) fn sends(
         &mut self,
         node: NodeId,
-        view: &View,
+        judge: &Judge,
         to: NodeId,
         message: &Message,
         place: usize,
@@ -209,17 +259,15 @@ impl Story {
         {
             self.heartbeat_answers.insert(place);
         }
+        let view = &judge.nodes[node];
         if self.roles.insert(node, (view.role, view.term)) != Some((view.role, view.term)) {
-            let role = match view.role {
-                Role::Follower => "follower",
-                Role::Candidate => "candidate",
-                Role::Leader => "leader",
-            };
+            let role = view.role.name();
             self.push(
                 Kind::Lane(node),
                 format!("n{node}: became {role} at term {}", view.term),
             );
         }
+        self.observe(node, judge);
         if is_wrong {
             self.event(node, &format!("sends n{to} {}", describe(message)));
         } else {
@@ -235,18 +283,15 @@ impl Story {
         let is_about_answers = ending.is_some_and(|it| {
             it.rule.is_liveness() || matches!(it.rule, Rule::Linearizability | Rule::ExactlyOnce)
         });
-        let is_shown = |line: &&Line| match line.kind {
-            Kind::Saved => detail == Detail::Full || !is_about_answers,
-            Kind::Sent(place) => detail == Detail::Full && !self.delivered.contains(&place),
-            _ => true,
-        };
-        let lines: Vec<_> = self.lines.iter().filter(is_shown).collect();
-        let [recovery, focus] = [self.recovery, self.focus]
-            .map(|end| self.lines[..end].iter().filter(is_shown).count());
+        let mut shown = self.shown(detail);
+        if detail == Detail::Short && is_about_answers {
+            shown.retain(|place| self.lines[*place].kind != Kind::Saved);
+        }
+        let lines: Vec<_> = shown.iter().map(|place| &self.lines[*place]).collect();
+        let [recovery, focus] =
+            [self.recovery, self.focus].map(|end| shown.partition_point(|place| *place < end));
         let kept = match detail {
-            Detail::Full => (0..lines.len())
-                .map(|place| place < 10_000 || place + 9_000 >= lines.len())
-                .collect(),
+            Detail::Full => ends(lines.len(), (10_000, 9_000)),
             // A wait that fails repeats itself, so its beginning says more than its end.
             Detail::Short if ending.is_some_and(|it| it.rule.is_liveness()) => {
                 let mut kept = excerpt(&lines[..recovery]);
@@ -257,21 +302,68 @@ impl Story {
             }
             Detail::Short => excerpt(&lines),
         };
-        let is_kept = |place: usize| kept[place];
-        let mut text = String::new();
+        self.write(&shown, &kept, detail, ending).0
+    }
+
+    /// The events for a page, which has room for more than a terminal, and the nodes' states.
+    pub(crate) fn steps(&self, detail: Detail, ending: Option<&Violation>) -> Steps {
+        let shown = self.shown(detail);
+        let mut end = shown.len();
+        if ending.is_some_and(|it| it.rule.is_liveness()) {
+            end = end.min(shown.partition_point(|place| *place < self.focus) + PAGE_WAIT_LINES);
+        }
+        let mut kept = ends(end, PAGE_ENDS);
+        kept.resize(shown.len(), false);
+        let (events, places) = self.write(&shown, &kept, Detail::Short, ending);
+        let call = |place: &usize| self.lines.get(*place).map_or(self.call, |it| it.call);
+        let calls: Vec<_> = places.iter().map(call).collect();
+        // A change shows at the last step before it, unless that belongs to an earlier call.
+        let first_step = |it: &Observation| {
+            let before = places.partition_point(|place| *place < it.after);
+            before + usize::from(calls[..before].last() != Some(&it.call))
+        };
+        let states = self.observations.iter();
+        Steps {
+            states: states
+                .map(|it| (first_step(it), it.state.clone()))
+                .collect(),
+            events,
+            calls,
+        }
+    }
+
+    /// The places of the lines that are told in this detail.
+    fn shown(&self, detail: Detail) -> Vec<usize> {
+        let is_shown = |place: &usize| match self.lines[*place].kind {
+            Kind::Sent(message) => detail == Detail::Full && !self.delivered.contains(&message),
+            _ => true,
+        };
+        (0..self.lines.len()).filter(is_shown).collect()
+    }
+
+    /// Writes those of the `shown` lines that are `kept`, and a remark for each gap. Also returns,
+    /// for each event, the place of the last line that it stands for.
+    fn write(
+        &self,
+        shown: &[usize],
+        kept: &[bool],
+        detail: Detail,
+        ending: Option<&Violation>,
+    ) -> (String, Vec<usize>) {
+        let lines: Vec<_> = shown.iter().map(|place| &self.lines[*place]).collect();
+        let (mut text, mut places) = (String::new(), Vec::new());
         let mut gap = 0..0;
         for (place, line) in lines.iter().enumerate() {
-            if !is_kept(place) && !gap.contains(&place) {
-                gap = place
-                    ..(place..lines.len())
-                        .find(|it| is_kept(*it))
-                        .unwrap_or(lines.len());
+            if !kept[place] && !gap.contains(&place) {
+                let end = (place..lines.len()).find(|it| kept[*it]);
+                gap = place..end.unwrap_or(lines.len());
                 let _ = writeln!(
                     text,
                     "{} *: {} events are left out here",
                     line.time,
                     gap.len()
                 );
+                places.push(shown[gap.end - 1]);
             }
             // Each node's last change of role stays, so that the lanes are right after the gap.
             let is_last = || {
@@ -292,12 +384,20 @@ impl Story {
                 _ => &line.text,
             };
             let _ = writeln!(text, "{} {words}", line.time);
+            places.push(shown[place.max(gap.end.saturating_sub(1))]);
         }
         if let Some(ending) = ending {
             let _ = writeln!(text, "{} !: {}", self.now, printable(&ending.seen));
+            places.push(self.lines.len());
         }
-        text
+        (text, places)
     }
+}
+
+/// Chooses the `first` and the `last` of `count` lines.
+fn ends(count: usize, (first, last): (usize, usize)) -> Vec<bool> {
+    let is_kept = |place| place < first || place + last >= count;
+    (0..count).map(is_kept).collect()
 }
 
 /// Chooses the lines of a short story. Of a series of similar events, such as those that fill a
@@ -351,7 +451,7 @@ fn short(index: Index, term: Term) -> String {
     }
 }
 
-fn describe_operation(operation: &Operation) -> String {
+pub(crate) fn describe_operation(operation: &Operation) -> String {
     printable(&match operation {
         Operation::Get { key } => format!("get {key}"),
         Operation::Put { key, value } => format!("{key}={value}"),
@@ -414,6 +514,11 @@ fn describe(message: &Message) -> String {
         Message::InstallSnapshotResponse(it) => format!("has up to {}", it.match_index),
         Message::ConfirmLeader(it) => format!("round {}", it.round),
         Message::ConfirmLeaderResponse(it) => format!("round {}", it.round),
+        Message::Custom(it) if it.body.trim().is_empty() => "no body".to_owned(),
+        Message::Custom(it) => match it.body.char_indices().nth(MAX_BODY) {
+            Some((end, _)) => printable(&it.body[..end]) + "…",
+            None => printable(&it.body),
+        },
     };
     format!("{} term {}, {details}", message.name(), message.term())
 }

@@ -4,21 +4,25 @@
 //! that begin with a random token. Everything else in its output was printed by the engine, which
 //! does not know the token and so cannot fake a result.
 
+use std::collections::VecDeque;
 use std::env;
 use std::hash::{BuildHasher, RandomState};
 use std::io::{self, BufRead, BufReader, Read, Write};
 use std::process::{self, Command, ExitCode, Stdio};
 
+use course_api::NodeId;
+
 use crate::Stage;
 use crate::case::{Case, Examiner, Presentation};
 use crate::engine::{Death, DeathKind, Engine, Start};
+use crate::page::{Page, Printed};
 
 /// The argument that makes the program a worker.
 pub(crate) const ARGUMENT: &str = "--worker";
 /// How often a job is run if it ends in a way that a busy machine could have caused.
 const ATTEMPTS: usize = 3;
-/// How many of the last lines that the engine printed are shown.
-const MAX_PRINTED: usize = 20;
+/// How many of the last lines that the engine printed are kept.
+const MAX_PRINTED: usize = 5_000;
 /// Longer lines are read in pieces, in bytes. The whole run of a case fits.
 const MAX_LINE: u64 = 16 << 20;
 
@@ -44,8 +48,9 @@ pub(crate) struct Finding {
     pub(crate) mistake: String,
     pub(crate) picture: String,
     pub(crate) trace: String,
+    pub(crate) page: Page,
     /// The last lines that the engine printed during the run that is shown.
-    pub(crate) printed: Vec<String>,
+    pub(crate) printed: VecDeque<Printed>,
 }
 
 /// The result of a job.
@@ -73,7 +78,8 @@ struct Transcript {
     finding: Finding,
     is_complete: bool,
     has_report: bool,
-    last_call: u64,
+    /// The number and the node of the last call that was announced.
+    last_call: (u64, NodeId),
     death: Option<Death>,
 }
 
@@ -139,7 +145,7 @@ fn reproduce(job: &Job, place: usize) -> Result<Option<Finding>, String> {
         }
         // Only this run has made the fatal call, so only it shows what that call printed.
         let printed = last.finding.printed;
-        last = supervise(&alone, &Care::Avoid(last.last_call, death))?;
+        last = supervise(&alone, &Care::Avoid(last.last_call.0, death))?;
         last.finding.printed = printed;
     }
     Ok(last.has_report.then_some(Finding {
@@ -190,16 +196,20 @@ fn listen(token: &str, mut output: impl BufRead) -> Result<Transcript, String> {
                 transcript.death = Some(death);
             } else if !line.is_empty() && transcript.death.is_none() {
                 if finding.printed.len() == MAX_PRINTED {
-                    finding.printed.remove(0);
+                    finding.printed.pop_front();
                 }
-                finding.printed.push(crate::story::printable(line));
+                let ((call, node), text) = (transcript.last_call, crate::story::printable(line));
+                finding.printed.push_back(Printed { call, node, text });
             }
             continue;
         };
         let text = text.replace(NEWLINE, "\n");
         match kind {
             "case" => finding.place = text.parse().unwrap_or_default(),
-            "call" => transcript.last_call = text.parse().unwrap_or_default(),
+            "call" => {
+                let mut numbers = text.split(' ').map(|it| it.parse().unwrap_or_default());
+                transcript.last_call = numbers.next().zip(numbers.next()).unwrap_or_default();
+            }
             "death" => {
                 transcript.death = transcript.death.or(Death::decode(&text));
                 // A process that the engine has left behind may keep the pipe open.
@@ -212,6 +222,8 @@ fn listen(token: &str, mut output: impl BufRead) -> Result<Transcript, String> {
             "mistake" => finding.mistake = text,
             "picture" => finding.picture = text,
             "trace" => finding.trace = text,
+            "page" => finding.page.html = text,
+            "steps" => finding.page.calls = text.split(' ').flat_map(str::parse).collect(),
             "end" => transcript.is_complete = true,
             _ => {
                 return Err(format!(
@@ -306,6 +318,14 @@ impl Channel {
     }
 }
 
+/// From now on, the output shows which call has printed a line, or has ended the worker.
+fn announce_calls(engine: &Engine, channel: &Channel) {
+    let channel = channel.clone();
+    engine
+        .announce
+        .get_or_init(|| Box::new(move |call, node| channel.say("call", &format!("{call} {node}"))));
+}
+
 /// The worker's `main`. `launch` provides the engine, and makes sure that no call hangs.
 pub(crate) fn work(launch: impl FnOnce(&Channel) -> Start) -> ExitCode {
     let Some((token, job, care)) = io::read_to_string(io::stdin())
@@ -315,21 +335,21 @@ pub(crate) fn work(launch: impl FnOnce(&Channel) -> Start) -> ExitCode {
         return ExitCode::from(2);
     };
     let channel = Channel(token);
-    let [for_panics, for_calls] = [(); 2].map(|()| channel.clone());
+    let for_panics = channel.clone();
     let mut engine = Engine::new(launch(&channel), move |panic| for_panics.say("bug", &panic));
     match care {
         Care::None => {}
-        Care::Count => {
-            engine.announce = Some(Box::new(move |call| {
-                for_calls.say("call", &call.to_string());
-            }));
-        }
+        Care::Count => announce_calls(&engine, &channel),
         Care::Avoid(call, death) => engine.fatal = Some((call, Box::leak(Box::new(death)))),
     }
     let examiner = Examiner::new(&engine, job.presentation);
     for (place, case) in job.cases.iter().enumerate() {
         channel.say("case", &place.to_string());
-        let Some(report) = examiner.examine(*case, || channel.say("telling", "")) else {
+        let before_telling = || {
+            channel.say("telling", "");
+            announce_calls(&engine, &channel);
+        };
+        let Some(report) = examiner.examine(*case, before_telling) else {
             continue;
         };
         let full = if job.presentation == Presentation::Full {
@@ -349,6 +369,11 @@ pub(crate) fn work(launch: impl FnOnce(&Channel) -> Start) -> ExitCode {
         channel.say("mistake", report.mistake().unwrap_or_default());
         channel.say("picture", &report.picture(job.columns));
         channel.say("trace", &report.trace(*case, &command).unwrap_or_default());
+        if let Some(page) = report.page(*case) {
+            let calls: Vec<_> = page.calls.iter().map(u64::to_string).collect();
+            channel.say("page", &page.html);
+            channel.say("steps", &calls.join(" "));
+        }
         break;
     }
     // This stops an engine's program. After "end", the worker is killed at once.

@@ -10,7 +10,7 @@ use std::sync::mpsc::{self, Receiver, Sender, SyncSender};
 use std::thread;
 use std::time::Duration;
 
-use course_api::{Answer, Command, Message, NodeId};
+use course_api::{Answer, Command, CustomMessage, Message, NodeId};
 
 use crate::NODES;
 use crate::wire::{self, Addresses, Request, Status};
@@ -23,6 +23,7 @@ const PEER_TIMEOUT: Duration = Duration::from_secs(1);
 /// Something for the server's thread to handle.
 pub(crate) enum Event {
     Message(NodeId, Message),
+    CustomMessage(NodeId, CustomMessage),
     Execute(Command, Sender<Answer>),
     Status(Sender<Status>),
     Addresses(Addresses),
@@ -49,13 +50,14 @@ fn serve(id: NodeId, stream: &TcpStream, events: &SyncSender<Event>) -> io::Resu
     let mut reader = BufReader::new(stream);
     loop {
         match wire::read(&mut reader)? {
-            Request::Peer { from, message } if from != id && NODES.contains(&from) => {
-                submit(Event::Message(from, message))?;
-            }
-            Request::Peer { from, .. } => {
+            Request::Peer { from, .. } | Request::CustomPeer { from, .. }
+                if from == id || !NODES.contains(&from) =>
+            {
                 let why = format!("node {from} is not a peer");
                 return Err(io::Error::new(io::ErrorKind::InvalidData, why));
             }
+            Request::Peer { from, message } => submit(Event::Message(from, message))?,
+            Request::CustomPeer { from, message } => submit(Event::CustomMessage(from, message))?,
             Request::Execute(command) => {
                 let (sender, answer) = mpsc::channel();
                 submit(Event::Execute(command, sender))?;
@@ -95,11 +97,20 @@ impl Peers {
         }
     }
 
-    /// Drops the message if the peer is down or its queue is full.
     pub(crate) fn send(&self, to: NodeId, message: Message) {
+        let from = self.id;
+        self.enqueue(to, Request::Peer { from, message });
+    }
+
+    pub(crate) fn send_custom(&self, to: NodeId, message: CustomMessage) {
+        let from = self.id;
+        self.enqueue(to, Request::CustomPeer { from, message });
+    }
+
+    /// Drops the request if the peer is down or its queue is full.
+    fn enqueue(&self, to: NodeId, request: Request) {
         if let Some((_, outbox)) = self.outboxes.get(&to) {
-            let from = self.id;
-            let _ = outbox.try_send(Request::Peer { from, message });
+            let _ = outbox.try_send(request);
         }
     }
 }

@@ -8,8 +8,10 @@ use std::sync::mpsc::{self, Sender, SyncSender};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use course_api::host::{Host, Output};
-use course_api::{Answer, Command, Index, Io, Message, Millis, NodeId, TICK, Term};
+use course_api::host::{Effect, Host, Output};
+use course_api::{
+    Answer, Command, CustomMessage, Index, Io, Message, Millis, NodeId, SenderRole, TICK, Term,
+};
 
 use crate::network::{self, Event, Peers};
 use crate::program::Program;
@@ -71,6 +73,9 @@ pub(crate) fn run(id: NodeId, data_dir: &Path, engine: &Engine) -> Result<(), Er
         }
         match inbox.recv_timeout(next_tick.saturating_duration_since(Instant::now())) {
             Ok(Event::Message(from, message)) => engine.receive(server.io(), from, message),
+            Ok(Event::CustomMessage(from, message)) => {
+                engine.receive_custom(server.io(), from, message);
+            }
             Ok(Event::Execute(command, client)) => {
                 server.waiting = Some((command.clone(), client));
                 engine.request(server.io(), command);
@@ -119,12 +124,14 @@ impl Server {
 
     // ANCHOR: carry_out
     fn carry_out(&mut self) -> Result<(), Error> {
-        for output in self.host.take_outputs() {
-            match output {
-                Output::Save(write) => self.storage.save(write)?,
-                Output::Send { to, message } => self.send(to, message),
-                Output::Reply { command, answer } => self.reply(&command, answer),
-                Output::Apply { .. } | Output::Restore(_) | Output::Note(_) => {}
+        for effect in self.host.take_effects() {
+            match effect {
+                Effect::Output(Output::Save(write)) => self.storage.save(write)?,
+                Effect::Output(Output::Send { to, message }) => self.send(to, message),
+                Effect::Output(Output::Reply { command, answer }) => self.reply(&command, answer),
+                Effect::SendCustom { to, message } => self.send_custom(to, message),
+                // `Io` has already applied entries and restored snapshots.
+                _ => {}
             }
         }
         Ok(())
@@ -140,6 +147,12 @@ impl Server {
             self.led_term = Some(message.term());
         }
         self.peers.send(to, message);
+    }
+
+    fn send_custom(&mut self, to: NodeId, message: CustomMessage) {
+        self.sent_term = message.term;
+        self.led_term = (message.role == SenderRole::Leader).then_some(message.term);
+        self.peers.send_custom(to, message);
     }
 
     fn reply(&mut self, command: &Command, answer: Answer) {

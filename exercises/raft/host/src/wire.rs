@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::io::{self, BufRead, Read, Write};
 use std::net::SocketAddr;
 
-use course_api::{Command, Index, Message, NodeId, Term};
+use course_api::{Command, CustomMessage, Index, Message, NodeId, Term};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
@@ -19,6 +19,11 @@ pub(crate) type Addresses = BTreeMap<NodeId, SocketAddr>;
 pub(crate) enum Request {
     /// A message from another node. It gets no response on this connection.
     Peer { from: NodeId, message: Message },
+    /// The same for a message of the engine's own kind.
+    CustomPeer {
+        from: NodeId,
+        message: CustomMessage,
+    },
     /// The response is an `Answer`.
     Execute(Command),
     /// The response is a [`Status`].

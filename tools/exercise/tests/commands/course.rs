@@ -35,7 +35,11 @@ impl Course {
         ] {
             gather(&real, Path::new(folder), &mut files).unwrap();
         }
-        for name in ["Cargo.lock", "book/theme/diagram.css"] {
+        for name in [
+            "Cargo.lock",
+            "book/theme/diagram.css",
+            "book/theme/stepper.js",
+        ] {
             files.insert(name.into(), read_bytes(&real.join(name)).unwrap());
         }
         let manifest = workspace(&real, &["exercises/raft/grader"])

@@ -1,10 +1,11 @@
 //! The moves of clients: writes, bursts, retries, and reads at the worst moments.
 
-use course_api::{ClientId, Message, Millis, NodeId};
+use course_api::{ClientId, Millis, NodeId};
 
 use super::Adversary;
 use crate::Stage;
 use crate::judge::Request;
+use crate::message::Message;
 use crate::rule::Verdict;
 use crate::simulation::{KEYS, Ticks};
 

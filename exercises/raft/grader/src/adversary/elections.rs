@@ -1,6 +1,6 @@
 //! The moves that change the leader.
 
-use course_api::{Message, NodeId, TICK};
+use course_api::{NodeId, TICK};
 
 use super::Adversary;
 use crate::Stage;
@@ -108,7 +108,7 @@ impl Adversary<'_, '_> {
         }
         let term = self.sim.view(node).term;
         let is_news = |it: &Envelope| {
-            it.to == node && matches!(&*it.message, Message::RequestVote(it) if it.term > term)
+            it.to == node && it.message.role() == Some(Role::Candidate) && it.message.term() > term
         };
         if !self.sim.cluster.sent.iter().any(is_news)
             && let Some(rival) = self.present().into_iter().find(|it| !self.leads(*it))
@@ -167,11 +167,14 @@ impl Adversary<'_, '_> {
         Ok(())
     }
 
-    /// Delivers the latest `RequestVote` from `candidate` to `voter`.
+    /// Delivers the latest request for a vote or a pre-vote from `candidate` to `voter`.
     pub(super) fn ask(&mut self, candidate: NodeId, voter: NodeId) -> Verdict {
         let place = self.sim.cluster.sent.iter().rposition(|it| {
             (it.origin.from, it.to) == (candidate, voter)
-                && matches!(*it.message, Message::RequestVote(_))
+                && matches!(
+                    it.message.role(),
+                    Some(Role::PreCandidate | Role::Candidate)
+                )
         });
         place.map_or(Ok(()), |place| self.sim.deliver(place))
     }

@@ -1,10 +1,11 @@
 //! The moves that hold messages back, and deliver them late or twice.
 
-use course_api::{Message, NodeId};
+use course_api::NodeId;
 
 use super::Adversary;
 use crate::Stage;
 use crate::cluster::{Action, Envelope};
+use crate::message::Message;
 use crate::rule::Verdict;
 
 /// An old message is chosen from a sample of this size.

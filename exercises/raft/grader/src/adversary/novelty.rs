@@ -3,10 +3,9 @@
 use std::cmp::Ordering;
 use std::collections::BTreeMap;
 
-use course_api::Message;
-
 use crate::cluster::Envelope;
 use crate::judge::{Role, acknowledged};
+use crate::message::Message;
 use crate::simulation::Simulation;
 
 /// A kind of message, and whether it carries entries or says yes.

@@ -6,10 +6,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use course_api::{Answer, ClientId, Command, Index, Message, NodeId, Operation};
+use course_api::{Answer, ClientId, Command, Index, NodeId, Operation};
 
 use super::commitment::SESSIONS_OF_SNAPSHOT;
 use super::{Judge, Role};
+use crate::message::Message;
 use crate::rule::{Rule, Stop, Verdict};
 use crate::story::describe_command;
 

@@ -2,13 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use course_api::{
-    ClientId, Command, Entry, Index, Message, NodeId, Operation, Snapshot, Term, Values,
-};
+use course_api::{ClientId, Command, Entry, Index, NodeId, Operation, Snapshot, Term, Values};
 
 use super::replication::span;
-use super::{Judge, Leadership, Position, Role, acknowledged};
+use super::{Evidence, Judge, Leadership, Position, Role, Tree, acknowledged};
 use crate::Stage;
+use crate::message::Message;
 use crate::nodes::{names, offset};
 use crate::rule::{Rule, Stop, Verdict};
 use crate::story::describe_command;
@@ -46,6 +45,15 @@ impl History {
 
     pub(super) fn at(&self, index: Index) -> Option<Position> {
         self.entries.get(offset(index)).map(|entry| entry.at)
+    }
+
+    /// An entry that the leader who created `entry` must have had before it, and did not.
+    pub(super) fn missing_from(&self, tree: &Tree, entry: Position) -> Option<Position> {
+        let earlier = self
+            .entries
+            .iter()
+            .rfind(|it| it.latest_term < entry.term)?;
+        tree.lacks(entry, earlier.at).then_some(earlier.at)
     }
 
     /// The index at which a write takes effect, and its result.
@@ -100,6 +108,7 @@ impl Judge {
         let common = known.index.min(entry.index);
         let (theirs, ours) = (self.tree.at(entry, common), self.history.at(common));
         if let Some(ours) = ours.filter(|ours| theirs.is_some_and(|theirs| theirs != *ours)) {
+            self.check_within_stage(node, entry)?;
             let seen = format!("n{node} {verb} {entry}, but {ours} is committed");
             let mistake = self.commit_mistake(node, entry);
             return Rule::StateMachineSafety
@@ -110,8 +119,13 @@ impl Judge {
         if entry.index <= known.index {
             return Ok(());
         }
-        self.check_quorum(node, entry, verb)?;
+        if self.evidence == Evidence::Messages {
+            self.check_quorum(node, entry, verb)?;
+        }
         self.check_quorum_saved(node, entry, verb)?;
+        if self.evidence == Evidence::Writes {
+            self.check_irrevocable(node, entry, verb)?;
+        }
         let latest_term = self
             .leaderships
             .keys()
@@ -127,6 +141,12 @@ impl Judge {
             let command = self.tree.get(at).and_then(|known| known.command.as_ref());
             self.history.push(at, latest_term, command);
         }
+        self.check_within_stage(node, entry)
+    }
+
+    /// Ends a run of stage 2 if `node` commits an entry that a later leader lacks. Only the rules of
+    /// stage 3 prevent that, whichever of the two commits first.
+    fn check_within_stage(&self, node: NodeId, entry: Position) -> Verdict {
         let mut later = self.leaderships.range(self.nodes[node].term + 1..);
         if self.stage == Stage::Replication
             && later.any(|(_, it)| !self.tree.contains(it.inherited, entry))
@@ -210,8 +230,13 @@ impl Judge {
         if !is_on_majority {
             return self.commits_without_majority(node, entry, verb);
         }
-        // Counting the replicas of an old entry is sometimes safe, for example if all nodes have
-        // it. So it is reported only if a node without the entry could still be elected.
+        self.check_irrevocable(node, entry, verb)
+    }
+
+    /// Counting the replicas of an old entry is sometimes safe, for example if all nodes have it.
+    /// So it is reported only if a node without the entry could still be elected.
+    fn check_irrevocable(&mut self, node: NodeId, entry: Position, verb: &str) -> Verdict {
+        let majority = self.nodes.majority();
         let could_win =
             |log: Position| self.nodes.iter().filter(|(_, it)| it.log <= log).count() >= majority;
         let rival = self
@@ -251,6 +276,10 @@ impl Judge {
             _ if leadership.has_stale_response => {
                 "A response from an earlier term is counted. Ignore responses from other terms."
             }
+            _ if self.majority_index_by_text(leadership) >= entry.index => {
+                "The indexes are sorted or compared as text, where 10 comes before 9. Sort them as \
+                 numbers."
+            }
             Some(Message::AppendEntriesResponse(response))
                 if response.match_index < entry.index || !response.success =>
             {
@@ -275,6 +304,17 @@ impl Judge {
             .broken(seen)
             .mistake(self.commit_mistake(node, entry).unwrap_or(mistake))
             .stop()
+    }
+
+    /// The index that a leader takes to be on a majority if it sorts numbers as JavaScript does.
+    fn majority_index_by_text(&self, leadership: &Leadership) -> Index {
+        let index = |node| match node == leadership.leader {
+            true => self.nodes[node].log.index,
+            false => leadership.followers[node].confirmed,
+        };
+        let mut indexes: Vec<_> = self.nodes.ids().map(index).collect();
+        indexes.sort_by_key(Index::to_string);
+        indexes[indexes.len() - self.nodes.majority()]
     }
 
     /// `node` has been elected in `term`, having said that its log ends with `last`.
@@ -338,6 +378,10 @@ impl Judge {
                 .command
                 .as_ref()
                 .map_or("a no-op".to_owned(), describe_command);
+            if self.evidence == Evidence::Writes {
+                let seen = format!("n{node} applies {what} as {at}, which no node has saved");
+                return Rule::MajorityCommits.broken(seen).stop();
+            }
             let seen =
                 format!("n{node} applies {what} as {at}, but no leader has sent such an entry");
             let (rule, mistake) = if self.is_leader(node) && self.tree.get(at).is_none() {

@@ -2,15 +2,20 @@
 
 use std::collections::BTreeSet;
 
-use course_api::{Message, NodeId, RequestVote, RequestVoteResponse, Term};
+use course_api::{NodeId, RequestVote, RequestVoteResponse, Term};
 
-use super::{Judge, Leadership, Position, Role};
+use super::{Evidence, Judge, Leadership, Position, Role};
 use crate::Stage;
+use crate::message::Message;
 use crate::nodes::names;
 use crate::rule::{Rule, Verdict};
 
 const END_AFTER_SNAPSHOT: &str = "The last index counts the entries in the snapshot too. When the \
     log is empty, the last term is snapshot.last_term.";
+
+pub(crate) const REFUSES_ITS_LEADER: &str = "The node refuses an AppendEntries of its own term \
+    with prev_log_index 0, which matches every log. Only an older term is a reason to refuse that, \
+    whatever the node's role or vote. Become a follower, restart the timer, and report success.";
 
 /// One node's campaign in one term.
 #[derive(Debug, Default)]
@@ -40,6 +45,9 @@ impl Judge {
                 .is_some_and(|request| request.term() == term);
             let mistake = if view.is_fresh && view.disk.current_term >= view.term {
                 "`start` does not load current_term from the disk."
+            } else if view.has_declared_term {
+                "A custom message must carry its sender's current term. The term that a pre-vote \
+                 asks about belongs in the body."
             } else if is_echo {
                 "The node takes over the term of a message without checking that it is higher, or \
                  answers with the request's term instead of its own."
@@ -50,7 +58,7 @@ impl Judge {
             return Rule::Terms.broken(seen).mistake(mistake).stop();
         }
         if term > view.term {
-            (view.term, view.role) = (term, Role::Follower);
+            (view.term, view.role, view.has_declared_term) = (term, Role::Follower, false);
         }
         Ok(())
     }
@@ -58,7 +66,7 @@ impl Judge {
     pub(super) fn campaigns(&mut self, node: NodeId, request: &RequestVote) -> Verdict {
         let view = &mut self.nodes[node];
         view.campaigned = Some(self.now);
-        if view.role != Role::Follower {
+        if view.role >= Role::Candidate {
             return Ok(());
         }
         (view.role, view.applied_as_candidate) = (Role::Candidate, view.applied);
@@ -72,8 +80,12 @@ impl Judge {
             let seen = format!(
                 "n{node} says that its log ends with {last}, but it never had such an entry"
             );
-            let mistake = "last_log_index and last_log_term must describe the last entry of the \
-                           log. That entry's term is not the current term.";
+            let mistake = if last.index <= self.nodes[node].disk.snapshot.last_index {
+                END_AFTER_SNAPSHOT
+            } else {
+                "last_log_index and last_log_term must describe the last entry of the log. That \
+                 entry's term is not the current term."
+            };
             return Rule::ElectionRestriction
                 .broken(seen)
                 .mistake(mistake)
@@ -148,7 +160,7 @@ impl Judge {
             let violation = Rule::ElectionRestriction.broken(seen);
             self.warn(if self.nodes[voter].disk.snapshot.last_index > 0 {
                 violation.mistake(END_AFTER_SNAPSHOT)
-            } else if self.nodes[voter].is_fresh {
+            } else if self.nodes[voter].is_fresh && own.index <= self.nodes[voter].restarted_with {
                 Rule::Persistence
                     .broken(violation.seen)
                     .mistake(super::persistence::LOG_NOT_LOADED)
@@ -179,7 +191,7 @@ impl Judge {
     }
 
     /// Records a vote. Returns whether it is new.
-    fn vote(&mut self, voter: NodeId, candidate: NodeId, term: Term) -> Verdict<bool> {
+    pub(super) fn vote(&mut self, voter: NodeId, candidate: NodeId, term: Term) -> Verdict<bool> {
         let earlier = self.votes.insert((term, voter), candidate);
         let Some(other) = earlier.filter(|other| *other != candidate) else {
             return Ok(earlier.is_none());
@@ -225,6 +237,9 @@ impl Judge {
     }
 
     pub(crate) fn has_won(&self, node: NodeId, term: Term) -> bool {
+        if self.evidence == Evidence::Writes {
+            return self.voters_by_disks(node, term).len() >= self.nodes.majority();
+        }
         let election = self.elections.get(&(term, node));
         election.is_some_and(|it| it.voters.len() + 1 >= self.nodes.majority())
     }

@@ -3,9 +3,13 @@
 //! The judge knows a node only by its inputs and outputs: whoever sends `AppendEntries` is a
 //! leader, and a follower's log is what it has acknowledged. A node may ignore any message and
 //! answer late, because the network could have done the same.
+//!
+//! If an engine sends only messages of its own kinds, its writes are the evidence instead; see
+//! [`custom`].
 
 mod clients;
 mod commitment;
+mod custom;
 mod elections;
 mod persistence;
 mod replication;
@@ -16,18 +20,21 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
 use course_api::host::Output;
-use course_api::{Command, Disk, Index, Message, Millis, NodeId, Term};
+use course_api::{Command, Disk, Index, Millis, NodeId, Term};
 
 pub(crate) use clients::{Clients, Request};
 use commitment::History;
 pub(crate) use commitment::SNAPSHOT_NOT_RESTORED;
+pub(crate) use custom::Evidence;
 use elections::Election;
+pub(crate) use elections::REFUSES_ITS_LEADER;
 use replication::Leadership;
 use timers::Timers;
 pub(crate) use tree::Position;
 use tree::Tree;
 
 use crate::Stage;
+use crate::message::{MAX_KIND, Message, is_valid_kind};
 use crate::nodes::PerNode;
 use crate::rule::{Rule, Verdict, Violation};
 
@@ -46,8 +53,20 @@ pub(crate) enum Precautions {
 pub(crate) enum Role {
     #[default]
     Follower,
+    PreCandidate,
     Candidate,
     Leader,
+}
+
+impl Role {
+    pub(crate) fn name(self) -> &'static str {
+        match self {
+            Role::Follower => "follower",
+            Role::PreCandidate => "pre-candidate",
+            Role::Candidate => "candidate",
+            Role::Leader => "leader",
+        }
+    }
 }
 
 /// What a node has shown of itself.
@@ -67,9 +86,11 @@ pub(crate) struct View {
     promised: Position,
     /// The last index of the snapshot that it restored last.
     restored: Index,
-    /// When it last sent a message as a candidate, and as a leader.
+    /// When it last sent a message as a candidate or pre-candidate, and as a leader.
     pub(crate) campaigned: Option<Millis>,
     pub(crate) led: Option<Millis>,
+    /// Whether it has sent a message of its own kind in its current term.
+    has_declared_term: bool,
     /// Whether it has restarted and has not acknowledged anything since.
     is_fresh: bool,
     /// The last index on its disk when it last restarted.
@@ -87,7 +108,9 @@ pub(crate) struct View {
 }
 
 pub(crate) struct Judge {
+    /// The stage whose rules apply.
     pub(crate) stage: Stage,
+    pub(crate) evidence: Evidence,
     precautions: Precautions,
     /// The broken precautions, if they are only noted.
     warnings: Vec<(Millis, Violation)>,
@@ -107,9 +130,18 @@ pub(crate) struct Judge {
 }
 
 impl Judge {
-    pub(crate) fn new(stage: Stage, size: u64, precautions: Precautions) -> Self {
+    pub(crate) fn new(
+        stage: Stage,
+        size: u64,
+        precautions: Precautions,
+        evidence: Evidence,
+    ) -> Self {
         Judge {
-            stage,
+            stage: match evidence {
+                Evidence::Messages => stage,
+                Evidence::Writes => stage.max(Stage::Persistence),
+            },
+            evidence,
             precautions,
             warnings: Vec::new(),
             now: 0,
@@ -127,6 +159,9 @@ impl Judge {
 
     /// `message` is about to be handed to `to`.
     pub(crate) fn delivered(&mut self, from: NodeId, to: NodeId, message: &Rc<Message>) {
+        if message.is_custom() || self.evidence == Evidence::Writes {
+            return self.custom_arrived(to);
+        }
         self.handling = Some(Rc::clone(message));
         self.term_arrived(to, message);
         match &**message {
@@ -136,12 +171,15 @@ impl Judge {
         }
     }
 
+    /// Judges an output other than a message.
     pub(crate) fn output(&mut self, node: NodeId, output: &Output) -> Verdict {
         match output {
-            Output::Send { to, message } => self.sent(node, *to, message),
-            Output::Note(_) => Ok(()),
+            Output::Send { .. } | Output::Note(_) => Ok(()),
             _ if self.stage == Stage::Elections => Ok(()),
-            Output::Save(write) => self.saved(node, write),
+            Output::Save(write) => {
+                self.saved(node, write)?;
+                self.learn_from_disk(node)
+            }
             Output::Apply { index, entry } => self.applied(node, *index, entry),
             Output::Restore(snapshot) => self.restored(node, snapshot),
             Output::Reply { command, answer } => self.answered(node, command, answer),
@@ -174,11 +212,28 @@ impl Judge {
         (last.index + 1 - terms.len() as Index, terms)
     }
 
-    fn sent(&mut self, from: NodeId, to: NodeId, message: &Message) -> Verdict {
+    /// The command of an entry that a leader has sent.
+    pub(crate) fn command_at(&self, at: Position) -> Option<&Command> {
+        self.tree.get(at)?.command.as_ref()
+    }
+
+    /// The vote that a node has shown in its current term.
+    pub(crate) fn vote_of(&self, node: NodeId) -> Option<NodeId> {
+        let term = self.nodes[node].term;
+        let vote = self.votes.get(&(term, node)).copied();
+        vote.or((self.nodes[node].role == Role::Candidate).then_some(node))
+    }
+
+    pub(crate) fn sent(&mut self, from: NodeId, to: NodeId, message: &Message) -> Verdict {
         self.check_form(from, to, message)?;
         self.check_timers(from, message)?;
         self.check_term(from, message)?;
         let term = message.term();
+        if message.is_custom() || self.evidence == Evidence::Writes {
+            return message
+                .role()
+                .map_or(Ok(()), |role| self.declares(from, term, role));
+        }
         match message {
             Message::RequestVote(request) => self.campaigns(from, request)?,
             Message::RequestVoteResponse(response) if response.vote_granted => {
@@ -213,6 +268,16 @@ impl Judge {
         let name = message.name();
         if to == from || !self.nodes.ids().contains(&to) {
             let seen = format!("n{from} sends {name} to n{to}, which is not one of its peers");
+            return Rule::Interface.broken(seen).stop();
+        }
+        if let Message::Custom(message) = message
+            && !is_valid_kind(&message.kind)
+        {
+            let seen = format!(
+                "n{from} sends a message of the kind {:?}, which is not a name of 1 to {MAX_KIND} \
+                 ASCII letters, digits, `_` and `-`",
+                message.kind
+            );
             return Rule::Interface.broken(seen).stop();
         }
         let index = match message {

@@ -4,10 +4,11 @@
 //! for votes, and a leader may send entries, before it saves (dissertation, section 10.2.1).
 
 use course_api::host::Write;
-use course_api::{Message, NodeId, Term};
+use course_api::{NodeId, Term};
 
-use super::{Judge, Position, View};
+use super::{Evidence, Judge, Position, View};
 use crate::Stage;
+use crate::message::Message;
 use crate::nodes::names;
 use crate::rule::{Rule, Verdict};
 
@@ -23,7 +24,11 @@ impl Judge {
             term: before.disk.current_term,
             disk: before.disk,
             log,
-            certain: log,
+            // Without acknowledgements, nothing tells which entries a leader has replaced.
+            certain: match self.evidence {
+                Evidence::Messages => log,
+                Evidence::Writes => Position::default(),
+            },
             promised: before.promised,
             is_fresh: true,
             restarted_with: log.index,
@@ -110,6 +115,8 @@ impl Judge {
                 Some(known) => {
                     known.previous_term == previous.term && known.command == entry.command
                 }
+                // A follower may save an entry before its leader does.
+                None if self.evidence == Evidence::Writes => entry.term >= previous.term,
                 None => entry.term >= previous.term && self.has_won(node, entry.term),
             };
             if !fits {
@@ -226,11 +233,7 @@ impl Judge {
         entry: Position,
         verb: &str,
     ) -> Verdict {
-        let holders = self
-            .nodes
-            .iter()
-            .filter(|(_, view)| entry.is_on(&view.disk));
-        let holders: Vec<_> = holders.map(|(id, _)| id).collect();
+        let holders = self.disks_with(entry);
         if self.stage < Stage::Persistence || holders.len() >= self.nodes.majority() {
             return Ok(());
         }
@@ -238,7 +241,15 @@ impl Judge {
             "n{node} {verb} {entry}, which is saved only by {}",
             names(holders)
         );
+        if self.evidence == Evidence::Writes {
+            return Rule::MajorityCommits.broken(seen).stop();
+        }
         let mistake = "The leader counts itself, so it must save its own entries too.";
         self.warn(Rule::Persistence.broken(seen).mistake(mistake))
+    }
+
+    pub(super) fn disks_with(&self, entry: Position) -> Vec<NodeId> {
+        let has_it = |node: &NodeId| entry.is_on(&self.nodes[*node].disk);
+        self.nodes.ids().filter(has_it).collect()
     }
 }

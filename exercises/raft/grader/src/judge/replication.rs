@@ -2,14 +2,18 @@
 
 use std::collections::BTreeMap;
 
-use course_api::{AppendEntries, Entry, Index, InstallSnapshot, Message, NodeId, Term};
+use course_api::{AppendEntries, Entry, Index, InstallSnapshot, NodeId, Term};
 
 use super::{Judge, Position, Role, Tree, acknowledged};
 use crate::Stage;
+use crate::message::Message;
 use crate::nodes::PerNode;
 use crate::rule::{Rule, Verdict};
 
 const TERM_OF_SNAPSHOT: &str = "The term of the last entry in the snapshot is snapshot.last_term.";
+
+const TAIL_KEPT: &str = "As a follower, this node has replaced an entry and kept the ones after \
+    it. Remove a conflicting entry and all that follow it (R4).";
 
 /// A term that has a leader.
 #[derive(Debug)]
@@ -147,6 +151,11 @@ impl Judge {
                                  put entries at the wrong index or after an entry that did not \
                                  match.";
         let at = Position::new(previous.index + 1, entry.term);
+        // Both entries are at their own indexes, but the first is the newer one.
+        let kept_tail = (entry.term < previous.term
+            && self.tree.was_offered(leader, previous)
+            && (self.tree.was_offered(leader, at) || self.has_won(leader, entry.term)))
+        .then_some(TAIL_KEPT);
         if let Some(known) = self.tree.get(at) {
             let seen = if known.command != entry.command {
                 format!("n{leader} sends {at} with another command than it had before")
@@ -156,7 +165,8 @@ impl Judge {
             } else {
                 return Ok(at);
             };
-            return Rule::LogMatching.broken(seen).mistake(MISPLACED).stop();
+            let mistake = kept_tail.unwrap_or(MISPLACED);
+            return Rule::LogMatching.broken(seen).mistake(mistake).stop();
         }
         if entry.term > term || entry.term < previous.term || !self.has_won(leader, entry.term) {
             let seen = format!(
@@ -166,6 +176,7 @@ impl Judge {
                            `entries`. Or this node has put entries at the wrong index or after an \
                            entry that did not match, or has created one with a term that it did \
                            not lead.";
+            let mistake = kept_tail.unwrap_or(mistake);
             return Rule::LogMatching.broken(seen).mistake(mistake).stop();
         }
         if entry

@@ -3,9 +3,10 @@
 //! An engine may queue its inputs or outputs, and may count ticks instead of reading the clock. So
 //! these checks need regular ticks as evidence, and leave a wide margin.
 
-use course_api::{Message, Millis, NodeId, TICK, Term};
+use course_api::{Millis, NodeId, TICK, Term};
 
-use super::{Judge, Role};
+use super::{Judge, REFUSES_ITS_LEADER, Role};
+use crate::message::Message;
 use crate::rule::{Rule, Verdict};
 
 /// Well below the shortest election timeout that the course allows, which is 50 ms.
@@ -19,7 +20,7 @@ pub(super) struct Timers {
     last_tick: Option<Millis>,
     /// When the node last had to restart its election timer, what it did then, and the mistake
     /// if it has not restarted it.
-    restarted: Option<(Millis, &'static str, &'static str)>,
+    pub(super) restarted: Option<(Millis, &'static str, &'static str)>,
     /// A newer term that it was told, the kind of the message, and `ticks` at that moment.
     told: Option<(Term, &'static str, u64)>,
 }
@@ -66,9 +67,12 @@ impl Judge {
             let mistake = "Adopt a higher term from every kind of message, responses included.";
             return Rule::Terms.broken(seen).mistake(mistake).stop();
         }
-        if let (Message::RequestVote(_), Some((time, what, mistake))) =
-            (message, view.timers.restarted)
-            && term > view.term
+        let has_timed_out = match message {
+            Message::RequestVote(_) => term > view.term,
+            _ => message.role() == Some(Role::PreCandidate) && view.role != Role::PreCandidate,
+        };
+        if let Some((time, what, mistake)) = view.timers.restarted
+            && has_timed_out
             && self.now < time + TOO_SOON
         {
             let waited = self.now - time;
@@ -92,6 +96,11 @@ impl Judge {
                 if it.vote_granted && !self.votes.contains_key(&(term, node)) =>
             {
                 ("voted", "Granting a vote must reset the election timer.")
+            }
+            (Message::AppendEntries(request), Message::AppendEntriesResponse(response))
+                if request.prev_log_index == 0 && !response.success =>
+            {
+                ("refused its leader", REFUSES_ITS_LEADER)
             }
             (Message::AppendEntries(_), Message::AppendEntriesResponse(_)) => (
                 heard,

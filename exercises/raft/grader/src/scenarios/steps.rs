@@ -85,13 +85,59 @@ impl Simulation<'_> {
     }
 
     /// Returns at the moment `node` asks for votes in a new term. After that, nobody times out.
+    ///
+    /// An engine with pre-vote is helped through it, so that it meets the same situations as others.
     pub(crate) fn await_campaign(&mut self, node: NodeId) -> Verdict {
-        let before = self.view(node).term;
-        self.run_until(3 * self.timeout(), |it| {
-            it.view(node).term > before && it.view(node).role != Role::Follower
-        })?;
+        let ticks = self.ticks;
+        let first = self.await_timeout(node)?;
+        if !self.pass_pre_vote(node, first)? {
+            // A node that has heard from a leader may refuse a pre-vote until it times out itself.
+            let cut = std::mem::take(&mut self.cut);
+            self.cut_between(&[]);
+            for peer in self.all() {
+                if self.view(peer).role == Role::Follower {
+                    self.ticks = Ticks::Only(peer);
+                    self.await_timeout(peer)?;
+                }
+            }
+            (self.cut, self.ticks) = (cut, ticks);
+            let first = self.await_timeout(node)?;
+            self.pass_pre_vote(node, first)?;
+        }
         self.ticks = Ticks::Favour(None);
         Ok(())
+    }
+
+    /// Waits until `node` asks for votes in a new term, or for pre-votes. Returns the place of the
+    /// first message that can be among those requests.
+    fn await_timeout(&mut self, node: NodeId) -> Verdict<usize> {
+        let (before, began) = (self.view(node).term, self.now);
+        self.run_until(3 * self.timeout(), |it| match it.view(node) {
+            view if view.role == Role::PreCandidate => view.campaigned > Some(began),
+            view => view.term > before && view.role != Role::Follower,
+        })?;
+        Ok(self.cluster.sent.partition_point(|it| it.time < self.now))
+    }
+
+    /// Delivers the custom messages of a pre-candidate from the place `first` on, and the answers,
+    /// even across cut links. Returns false if that is not enough for it to become a candidate.
+    fn pass_pre_vote(&mut self, node: NodeId, first: usize) -> Verdict<bool> {
+        if self.view(node).role != Role::PreCandidate {
+            return Ok(true);
+        }
+        let mut place = first;
+        while self.view(node).role == Role::PreCandidate
+            && let Some(envelope) = self.cluster.sent.get(place)
+        {
+            if envelope.message.is_custom()
+                && envelope.message.role() != Some(Role::Leader)
+                && [envelope.origin.from, envelope.to].contains(&node)
+            {
+                self.deliver(place)?;
+            }
+            place += 1;
+        }
+        Ok(self.view(node).role >= Role::Candidate)
     }
 
     /// Sends `count` writes of new clients to `node`, and gives them time to spread.

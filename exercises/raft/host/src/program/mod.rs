@@ -6,6 +6,7 @@
 mod connection;
 mod fault;
 mod protocol;
+mod serve;
 
 use std::cell::RefCell;
 use std::collections::BTreeSet;
@@ -14,11 +15,12 @@ use std::io;
 use std::rc::Rc;
 
 use course_api::host::{self, MAX_OUTPUTS};
-use course_api::{Command, Disk, Io, Message, Node, NodeId};
+use course_api::{Command, CustomMessage, Disk, Io, Message, Node, NodeId};
 
 use connection::Connection;
 pub use fault::Fault;
 use protocol::{Call, Greeting, Method, Response, VERSION};
+pub use serve::serve;
 
 /// Reports a fault and ends the host's process. It can be called on any thread. Only for
 /// [`Fault::Exception`], which comes on the thread of the call, it may unwind instead.
@@ -115,6 +117,10 @@ impl Node for Instance {
 
     fn receive(&mut self, io: &mut Io, from: NodeId, message: Message) {
         self.call(io, Method::Receive { from, message });
+    }
+
+    fn receive_custom(&mut self, io: &mut Io, from: NodeId, message: CustomMessage) {
+        self.call(io, Method::ReceiveCustom { from, message });
     }
 
     fn request(&mut self, io: &mut Io, command: Command) {

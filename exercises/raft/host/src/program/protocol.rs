@@ -1,8 +1,9 @@
 //! The lines that a host and a program exchange. The book's page "The engine protocol" is their
 //! specification.
 
+use course_api::host::{self, Effect, Write};
 use course_api::{
-    Answer, Command, Disk, Entry, Index, Io, Message, Millis, NodeId, Snapshot, Term,
+    Answer, Command, CustomMessage, Disk, Entry, Index, Io, Message, Millis, NodeId, Snapshot, Term,
 };
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -64,25 +65,34 @@ pub(super) enum Method {
         from: NodeId,
         message: Message,
     },
+    ReceiveCustom {
+        from: NodeId,
+        message: CustomMessage,
+    },
     Request {
         command: Command,
     },
     Compact,
 }
 
-#[derive(Deserialize)]
+#[derive(Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Response {
     pub(super) outputs: Vec<Output>,
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) error: Option<String>,
 }
 
-#[derive(Deserialize)]
+#[derive(Serialize, Deserialize)]
 #[serde(rename_all = "snake_case", deny_unknown_fields)]
 pub(super) enum Output {
     Send {
         to: NodeId,
         message: Message,
+    },
+    SendCustom {
+        to: NodeId,
+        message: CustomMessage,
     },
     Apply {
         index: Index,
@@ -113,10 +123,36 @@ pub(super) enum Output {
 }
 
 impl Output {
+    /// Describes what an engine in Rust has done.
+    pub(super) fn of(effect: Effect) -> Option<Self> {
+        let output = match effect {
+            Effect::Output(output) => output,
+            Effect::SendCustom { to, message } => return Some(Output::SendCustom { to, message }),
+            _ => return None,
+        };
+        Some(match output {
+            host::Output::Send { to, message } => Output::Send { to, message },
+            host::Output::Apply { index, entry } => Output::Apply { index, entry },
+            host::Output::Reply { command, answer } => Output::Reply { command, answer },
+            host::Output::Save(Write::TermAndVote { term, voted_for }) => {
+                Output::SaveTermAndVote { term, voted_for }
+            }
+            host::Output::Save(Write::Entries { first, entries }) => {
+                Output::SaveEntries { first, entries }
+            }
+            host::Output::Save(Write::Snapshot { snapshot, log }) => {
+                Output::SaveSnapshot { snapshot, log }
+            }
+            host::Output::Restore(snapshot) => Output::Restore { snapshot },
+            host::Output::Note(text) => Output::Note { text },
+        })
+    }
+
     /// Makes the call that an engine in Rust would have made.
     pub(super) fn pass_to(self, io: &mut Io) {
         match self {
             Output::Send { to, message } => io.send(to, message),
+            Output::SendCustom { to, message } => io.send_custom(to, message),
             Output::Apply { index, entry } => drop(io.apply(index, &entry)),
             Output::Reply { command, answer } => io.reply(&command, answer),
             Output::SaveTermAndVote { term, voted_for } => io.save_term_and_vote(term, voted_for),

@@ -2,6 +2,9 @@
 
 #![cfg(all(unix, feature = "programs"))]
 
+mod custom_messages;
+mod reports;
+
 use std::fs::{self, File};
 use std::io::Write as _;
 use std::process::{Child, Command, Stdio};
@@ -11,8 +14,8 @@ use harness::{needs, poll};
 use serde_json::Value;
 use tempfile::TempDir;
 
-const PYTHON: &str = include_str!("../../python/solution.py");
-const GO: &str = include_str!("../../go/solution/raft.go");
+const PYTHON: &str = include_str!("../../../python/solution.py");
+const GO: &str = include_str!("../../../go/solution/raft.go");
 const FIRST: &str = "check raft.1 --scenario first-election";
 /// The beginning of an engine that is a shell script.
 const GREET: &str = r#"read l; echo '{"protocol":1}'; read l"#;
@@ -81,6 +84,17 @@ impl Project {
             );
         }
         output
+    }
+
+    /// Runs `commands` in the shell of a real cluster, whose output must contain `piece`.
+    fn expect_of_cluster(&self, commands: &str, piece: &str) {
+        let mut cluster = self.spawn("cluster --timeout 120");
+        let mut input = cluster.stdin.take().unwrap();
+        input.write_all(commands.as_bytes()).unwrap();
+        drop(input);
+        let status = cluster.wait().unwrap();
+        let output = self.read("output");
+        assert!(status.success() && output.contains(piece), "{output}");
     }
 
     fn wait_for(&self, what: &str, is_done: impl Fn() -> bool) {
@@ -359,19 +373,7 @@ fn a_program_runs_as_a_real_cluster_and_keeps_its_data() {
     };
     project.write("raft.py", PYTHON);
     for commands in ["put city Zü\nkill 1\nappend city rich\n", "get city\n"] {
-        let mut cluster = project.spawn("cluster --timeout 120");
-        cluster
-            .stdin
-            .take()
-            .unwrap()
-            .write_all(commands.as_bytes())
-            .unwrap();
-        let status = cluster.wait().unwrap();
-        let output = project.read("output");
-        assert!(
-            status.success() && output.contains("city = \"Zürich\""),
-            "{output}"
-        );
+        project.expect_of_cluster(commands, "city = \"Zürich\"");
     }
 }
 
@@ -380,7 +382,7 @@ fn the_example_on_the_protocols_page_is_what_the_solution_answers() {
     let Some(project) = Project::python() else {
         return;
     };
-    let page = include_str!("../../../../book/src/course/protocol.md");
+    let page = include_str!("../../../../../book/src/course/protocol.md");
     let lines = |arrow| {
         page.lines()
             .filter_map(|line| line.strip_prefix(arrow))

@@ -1,0 +1,22 @@
+// Shows the nodes' states, and what the engine has printed, at the stepper's current step.
+(() => {
+    "use strict";
+
+    const figure = document.querySelector(".stepper");
+    const panel = figure.querySelector(".panel");
+    const printed = panel.querySelector(".printed");
+
+    figure.addEventListener("step", ({ detail: step }) => {
+        // The bar stays in view, and the stepper keeps the current step clear of it.
+        const bar = figure.querySelector(".stepper-bar");
+        if (panel.parentElement !== bar) {
+            bar.prepend(panel);
+        }
+        for (const element of panel.querySelectorAll("[data-from]")) {
+            const from = Number(element.dataset.from);
+            element.hidden = step < from || step >= Number(element.dataset.until ?? Infinity);
+            element.classList.toggle("new", step === from);
+        }
+        printed.scrollTop = printed.scrollHeight;
+    });
+})();

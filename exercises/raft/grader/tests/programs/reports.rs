@@ -1,0 +1,56 @@
+//! What a failure's report and its page contain. `tools/browser` steps through such a page.
+
+use std::fs;
+use std::path::Path;
+
+use super::{FIRST, Project, python_leader_does};
+
+#[test]
+fn a_stack_trace_keeps_its_lines() {
+    let answer = r#"{"outputs":[],"error":"TypeError: no\n    at tick (raft.js:7)\n    at main (raft.js:9)"}"#;
+    let run = format!(
+        r#"read l; echo '{{"protocol":1}}'; while read l; do printf '%s\n' '{answer}'; done"#
+    );
+    let output = Project::new(&run).expect(FIRST, 1, &["fails: TypeError: no."]);
+    let trace = "  Error:  TypeError: no
+              at tick (raft.js:7)
+              at main (raft.js:9)
+";
+    assert!(output.contains(trace), "{output}");
+}
+
+#[test]
+fn the_page_of_a_crash_has_what_the_fatal_call_printed() {
+    let Some(project) = Project::python() else {
+        return;
+    };
+    let code = "print('last <words>'); __import__('os')._exit(3)";
+    project.write("raft.py", &python_leader_does(code));
+    project.expect(FIRST, 1, &["Page: run.html"]);
+    let page = project.read("run.html");
+    assert!(page.contains(": last &lt;words&gt;</li>"), "{page}");
+}
+
+#[test]
+fn a_report_survives_a_page_that_cannot_be_written() {
+    let Some(project) = Project::python() else {
+        return;
+    };
+    project.write("run.html/in-the-way", "");
+    project.expect(FIRST, 1, &["A leader emerges", "cannot write run.html"]);
+}
+
+#[test]
+fn every_rule_links_to_a_section_of_the_book() {
+    let texts = include_str!("../../src/rule.rs").split('"');
+    let links: Vec<_> = texts.filter_map(|it| it.split_once(".html#")).collect();
+    assert!(links.len() >= 20, "{links:?}");
+    let book = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../book/src");
+    for (page, section) in links {
+        let text = fs::read_to_string(book.join(format!("{page}.md"))).unwrap();
+        assert!(
+            text.contains(&format!("{{#{section}}}")),
+            "{page}#{section}"
+        );
+    }
+}
