@@ -204,7 +204,7 @@ impl<'a> Cluster<'a> {
             for effect in &outputs {
                 if let Effect::Output(note @ Output::Note(_)) = effect {
                     tell(&mut self.story, |story| {
-                        story.output(node, note, &self.judge)
+                        story.output(node, note, &self.judge);
                     });
                 }
             }
@@ -299,7 +299,7 @@ impl<'a> Cluster<'a> {
         self.running[node] = None;
         self.judge.crashed(node);
         tell(&mut self.story, |story| {
-            story.crash(node, words, &self.judge)
+            story.crash(node, words, &self.judge);
         });
     }
 

@@ -264,13 +264,14 @@ impl<'a> Simulation<'a> {
         self.run_until(10 * TICK, Self::is_quiet).map(drop)
     }
 
-    /// The most entries that one message has carried.
+    /// The most entries that one message has carried, as far as its receiver's disk shows for a
+    /// custom one.
     pub(crate) fn largest_batch(&self) -> usize {
         let sizes = self.cluster.sent.iter().map(|it| match &*it.message {
             Message::AppendEntries(request) => request.entries.len(),
             _ => 0,
         });
-        sizes.max().unwrap_or(0)
+        sizes.fold(self.cluster.judge.largest_append, usize::max)
     }
 
     /// Lets `time` pass.

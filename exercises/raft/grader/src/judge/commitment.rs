@@ -308,9 +308,12 @@ impl Judge {
 
     /// The index that a leader takes to be on a majority if it sorts numbers as JavaScript does.
     fn majority_index_by_text(&self, leadership: &Leadership) -> Index {
-        let index = |node| match node == leadership.leader {
-            true => self.nodes[node].log.index,
-            false => leadership.followers[node].confirmed,
+        let index = |node| {
+            if node == leadership.leader {
+                self.nodes[node].log.index
+            } else {
+                leadership.followers[node].confirmed
+            }
         };
         let mut indexes: Vec<_> = self.nodes.ids().map(index).collect();
         indexes.sort_by_key(Index::to_string);

@@ -83,8 +83,10 @@ impl Judge {
         let disk = &self.nodes[node].disk;
         let (term, vote) = (disk.current_term, disk.voted_for);
         let mut previous = Position::new(disk.snapshot.last_index, disk.snapshot.last_term);
+        let (before, mut appended) = (self.nodes[node].log, 0);
         for entry in &disk.log {
             let at = Position::new(previous.index + 1, entry.term);
+            appended += usize::from(at.index > before.index);
             if self.tree.get(at).is_none() {
                 let command = entry.command.as_ref();
                 if command.is_some_and(|it| !self.clients.has_sent(it)) {
@@ -102,6 +104,7 @@ impl Judge {
             previous = at;
         }
         self.nodes[node].log = previous;
+        self.largest_append = self.largest_append.max(appended);
         if let Some(candidate) = vote {
             self.vote(node, candidate, term)?;
         }

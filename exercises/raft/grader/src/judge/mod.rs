@@ -127,6 +127,8 @@ pub(crate) struct Judge {
     handling: Option<Rc<Message>>,
     /// Whether a leader has sent entries in stage 1, which does not track logs.
     has_untracked_entries: bool,
+    /// The most entries that one write has added to a log, if writes are the evidence.
+    pub(crate) largest_append: usize,
 }
 
 impl Judge {
@@ -154,6 +156,7 @@ impl Judge {
             leaderships: BTreeMap::new(),
             handling: None,
             has_untracked_entries: false,
+            largest_append: 0,
         }
     }
 

@@ -113,7 +113,7 @@ fn an_engine_in_go_gets_its_custom_messages() {
     };
     let line = "r.propose(nil)";
     let send = r#"r.io.SendCustom(r.peers[0], course.CustomMessage{Kind: "Hello", Term: r.currentTerm, Role: "leader", Body: "é"})"#;
-    let receive = r#"func (r *Raft) ReceiveCustom(from course.NodeID, m course.CustomMessage) { r.io.Note(m.Kind + m.Body) }"#;
+    let receive = "func (r *Raft) ReceiveCustom(from course.NodeID, m course.CustomMessage) { r.io.Note(m.Kind + m.Body) }";
     let engine = edited(GO, line, &format!("{line}; {send}"));
     project.write("raft.go", &format!("{engine}\n{receive}\n"));
     project.expect(&format!("{FIRST} --full --trace"), 0, &["note: Helloé"]);

@@ -223,7 +223,7 @@ fn each_breach_of_the_protocol_is_named() {
             "in place of an answer",
         ),
         (
-            format!(r#"{GREET}; printf '%s\n%s\n' {done} {done}; read l"#),
+            format!(r"{GREET}; printf '%s\n%s\n' {done} {done}; read l"),
             "exactly one answer",
         ),
         (
