@@ -311,6 +311,7 @@ pub(crate) fn say_claims(tried: &[Tried<'_>], limit: Duration) {
             }
             Outcome::Died(why) => ("FAILS", Some(why.clone())),
             Outcome::NotTried => ("  ?  ", None),
+            Outcome::NotGraded(why) => ("  ?  ", Some(why.clone())),
         };
         say!("  {mark}  {}", indented(&claim.says, 9).trim_start());
         is_apart = false;

@@ -10,7 +10,8 @@ use std::time::Duration;
 
 use crate::catalogue::{Claim, Task};
 use crate::failure::Failure;
-use crate::process::{self, Ended, Patience};
+use crate::process::{Ended, Patience};
+use crate::timed::{self, UNBOUNDED};
 
 /// The time limit for testing a claim. Usually, a test takes a fraction of a second.
 pub(crate) const LIMIT: Duration = Duration::from_secs(5);
@@ -37,6 +38,8 @@ pub(crate) enum Outcome {
     Died(String),
     /// Skipped: the test of an earlier claim timed out, so this test would probably time out too.
     NotTried,
+    /// The machine kept the test from finishing, for this reason.
+    NotGraded(String),
 }
 
 /// A claim and its result.
@@ -69,7 +72,7 @@ fn try_one(claim: &Claim, program: &Path) -> Result<Outcome, Failure> {
         limit: Some(LIMIT),
         remark: None,
     };
-    let ended = process::run(&mut command, patience)?;
+    let ended = timed::run(&mut command, patience, UNBOUNDED)?.judged()?;
     Ok(outcome(&claim.test, &ended))
 }
 
@@ -79,7 +82,7 @@ pub(crate) fn tests(program: &Path) -> Result<Vec<String>, Failure> {
         limit: Some(LIMIT),
         remark: None,
     };
-    let ended = process::run(Command::new(program).arg("--list"), patience)?;
+    let ended = timed::run(Command::new(program).arg("--list"), patience, UNBOUNDED)?.judged()?;
     let names = ended
         .stdout
         .lines()

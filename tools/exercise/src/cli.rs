@@ -38,8 +38,9 @@ usage: cargo exercise [list]            lists all tasks with your progress
 for teachers:
        cargo exercise grade DIR [TASK...]
                                         grades the submissions in DIR: a folder for each
-                                        student, or a download from Moodle, Canvas or
-                                        Blackboard; writes scores.json and junit.xml
+                                        student, a download from Moodle, Canvas or Blackboard,
+                                        or one submission; writes scores.csv, scores.json,
+                                        junit.xml and, for one student, Gradescope's results.json
        cargo exercise grade DIR NN.program
                                         grades the students' own crates with those tests
        cargo exercise offline DIR       copies this repository to DIR, with everything that is
@@ -56,9 +57,11 @@ that is not done. Resetting a stage puts the solution to the stage before it int
 options:
   --yes            answers yes to all questions
   --diff           test: only shows how your program differs from the book's
-  --limit SECONDS  grade: time limit for each task; a stage of the course gets 12 times as
-                   much, and a chapter's program 9 times; also for test [10]
-  --out DIR        grade: where to write the scores [the folder with the submissions]
+  --limit SECONDS  grade, test: how long a claim may compute or sleep; a chapter's program gets
+                   9 times as much, and a whole stage of the course 60 times [10]
+  --single         grade: DIR is one submission, even if it looks like a class
+  --out DIR        grade: where to write the scores [the class's folder; for one submission,
+                   the current folder]
   --root DIR       the repository [the one that contains the current folder]
   --help           shows this help
 
@@ -67,11 +70,11 @@ options of check and watch for the course:
   --scenario NAME  runs only this scenario
   --full           with --seed or --scenario: shows the whole run, even if it passes
   --seeds COUNT    runs this many seeds; from 2000 on, it compiles with optimisations; also for
-                   grade with --run [300]
+                   grade [300]
   --secret TEXT    derives other seeds from TEXT; also for grade
   --file FILE      checks this engine instead of yours
   --run COMMAND    checks this program, in any language, such as \"python3 raft.py\"; also for
-                   grade, which runs it in each student's folder
+                   grade, which needs it only for other languages than Rust, Python and Go
   --trace          prints only the run, in the format of the book's diagrams
 
 options of verify:
@@ -79,7 +82,8 @@ options of verify:
   --since COMMIT   with --sample: also runs all checks of the tasks and stages whose files
                    differ from COMMIT; if there are many, it takes some and lists the rest
 
-Exit code: 0 if everything that was checked is right, 1 if not, 2 if the command line is wrong.";
+Exit code: 0 if everything that was checked is right, 1 if not, 2 if the command line is wrong.
+For grade, 1 means that some work could not be graded.";
 
 const STANDALONE_HELP: &str = "\
 The grader of the course \"Write Raft yourself\", for engines in any language.
@@ -92,9 +96,9 @@ usage: raft-grader new LANGUAGE DIR            writes a starter for python or go
        raft-grader cluster --run COMMAND       runs your engine as three real processes;
                                                see raft-grader cluster --help
 for teachers:
-       raft-grader grade DIR [STAGE...] --run COMMAND
-                                               runs COMMAND in each student's folder in DIR;
-                                               writes scores.json and junit.xml
+       raft-grader grade DIR [STAGE...]        grades a class, or one submission; writes
+                                               scores.csv, scores.json, junit.xml and, for
+                                               one student, Gradescope's results.json
 
 STAGE is raft.1 to raft.6, or raft for all in turn. COMMAND is a shell command that starts the
 engine, such as \"python3 raft.py\" or \"go run .\".
@@ -108,12 +112,16 @@ options of check and watch:
   --trace          prints only the run, in the format of the book's diagrams
 
 options of grade:
-  --limit SECONDS  a stage may take 12 times this long [10]
-  --out DIR        where to write the scores [the folder with the submissions]
+  --run COMMAND    starts the engines that it fits; Python, Go and a run.sh need none
+  --limit SECONDS  a stage may compute or sleep 60 times this long [10]
+  --single         DIR is one submission, even if it looks like a class
+  --out DIR        where to write the scores [the class's folder; for one submission, the
+                   current folder]
 
 --help shows this help, and --version the version.
 
-Exit code: 0 if everything that was checked is right, 1 if not, 2 if the command line is wrong.";
+Exit code: 0 if everything that was checked is right, 1 if not, 2 if the command line is wrong.
+For grade, 1 means that some work could not be graded.";
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 enum Command {
@@ -138,6 +146,7 @@ enum Command {
 struct Options {
     is_sure: bool,
     is_diff: bool,
+    is_single: bool,
     limit: Option<Duration>,
     out: Option<PathBuf>,
     root: Option<PathBuf>,
@@ -148,7 +157,9 @@ struct Options {
 impl Options {
     fn for_grading(&self, submissions: PathBuf) -> GradeOptions {
         GradeOptions {
-            out: self.out.clone().unwrap_or_else(|| submissions.clone()),
+            out: self.out.clone(),
+            is_single: self.is_single,
+            run: self.course.run.clone(),
             limit: self.limit.unwrap_or(GRADING_LIMIT),
             secret: self.course.secret.clone(),
             seeds: self.course.seeds,
@@ -203,6 +214,7 @@ fn run(tool: Tool, command: Command, options: &Options) -> Result<(), Failure> {
             Ok(())
         }
         Command::New(language, folder) => course::write_starter(tool, &language, &folder),
+        Command::Grade(..) if tool == Tool::Cargo => run_for_rust(command, options),
         _ if tool == Tool::Standalone || options.course.run.is_some() => {
             run_for_program(tool, command, options)
         }
@@ -256,7 +268,7 @@ fn run_for_program(tool: Tool, command: Command, options: &Options) -> Result<()
                 |it: &&Task| named.is_empty() || named.iter().any(|stage| stage.id() == it.id());
             let stages: Vec<_> = course.iter().filter(is_due).collect();
             let options = options.for_grading(submissions);
-            verdict(grade::programs::grade(&program()?, &stages, &options)?)?;
+            verdict(grade::grade_engines(&course, &stages, &options)?)?;
         }
         _ => {
             let why = "only `cargo exercise`, in the book's repository, has this command";
@@ -316,11 +328,14 @@ fn run_for_rust(command: Command, options: &Options) -> Result<(), Failure> {
             verdict(holds?)
         }
         Command::Grade(submissions, selectors) => {
-            let grade_options = options.for_grading(submissions);
+            let mut tasks = all_chosen(&selectors)?;
+            if tasks.is_empty() && options.course.run.is_some() {
+                tasks.extend(&workspace.course);
+            }
             verdict(grade::grade(
                 &workspace,
-                &all_chosen(&selectors)?,
-                &grade_options,
+                &tasks,
+                &options.for_grading(submissions),
             )?)
         }
         Command::GradeCrates(submissions, chapter) => {
@@ -381,6 +396,7 @@ fn read(tool: Tool, mut parser: lexopt::Parser) -> Result<(Command, Options), le
             Arg::Long("root" | "file") if tool == Tool::Standalone => return Err(arg.unexpected()),
             Arg::Long("yes") | Arg::Short('y') => options.is_sure = true,
             Arg::Long("diff") => options.is_diff = true,
+            Arg::Long("single") => options.is_single = true,
             Arg::Long("limit") => {
                 let seconds: u64 = parser.value()?.parse()?;
                 if !(1..=3600).contains(&seconds) {
@@ -422,9 +438,12 @@ fn read(tool: Tool, mut parser: lexopt::Parser) -> Result<(Command, Options), le
     if options.is_diff && !is_test {
         return Err("--diff works only with test".into());
     }
-    let is_for_grading = options.limit.is_some() && !is_test || options.out.is_some();
+    let is_for_grading =
+        options.limit.is_some() && !is_test || options.out.is_some() || options.is_single;
     if is_for_grading && !matches!(command, Command::Grade(..) | Command::GradeCrates(..)) {
-        return Err("--out works only with grade, and --limit with grade and test".into());
+        return Err(
+            "--out and --single work only with grade, and --limit with grade and test".into(),
+        );
     }
     if options.sample != sample::Options::default() && !matches!(command, Command::Verify(_)) {
         return Err("--sample and --since work only with verify".into());
@@ -438,7 +457,6 @@ fn read(tool: Tool, mut parser: lexopt::Parser) -> Result<(Command, Options), le
         Command::Check(task) | Command::Watch(task) if task.starts_with(COURSE) => {
             unused = course::Options::default();
         }
-        Command::Grade(..) if unused.run.is_none() => unused.secret = None,
         Command::Grade(..) => (unused.secret, unused.seeds, unused.run) = (None, None, None),
         _ => {}
     }

@@ -10,7 +10,8 @@ use serde::Deserialize;
 
 use crate::catalogue::Task;
 use crate::failure::Failure;
-use crate::process::{self, Patience};
+use crate::process::Patience;
+use crate::timed::{self, UNBOUNDED};
 
 /// A notice for the student, and the delay before it is printed.
 pub(crate) const REMARK: (Duration, &str) = (
@@ -70,7 +71,7 @@ pub(crate) struct Compiled {
     pub(crate) programs: Vec<Program>,
     pub(crate) diagnostics: Vec<Diagnostic>,
     pub(crate) is_success: bool,
-    /// Whether cargo reached the time limit. The programs that it had already built are usable.
+    /// Whether cargo computed up to the time limit. The programs that it had already built are usable.
     pub(crate) is_too_long: bool,
     /// What cargo printed besides the compiler's messages.
     pub(crate) cargo_output: String,
@@ -165,11 +166,18 @@ pub(crate) fn cargo(place: Place<'_>, reader: Reader) -> Command {
 
 /// Runs a command from [`cargo`].
 pub(crate) fn run(command: &mut Command, patience: Patience) -> Result<Compiled, Failure> {
-    let ended = process::run(command, patience)?;
+    let timed = timed::run(command, patience, UNBOUNDED)?;
+    let ended = timed.ended;
     let is_success = ended.status.is_some_and(|status| status.success());
+    // No answer makes cargo sleep. It waits for the network, or for another cargo.
+    let is_blocked = ended.status.is_none() && timed.is_mostly_asleep;
+    let excuse = timed
+        .disturbance
+        .or(is_blocked.then_some("it kept waiting"));
+    let output = format!("{}\n{}", excuse.unwrap_or_default(), ended.stderr);
     Ok(Compiled {
-        is_too_long: ended.status.is_none(),
-        cargo_output: ended.stderr.trim_end().to_owned(),
+        is_too_long: ended.status.is_none() && excuse.is_none(),
+        cargo_output: output.trim().to_owned(),
         ..parse_messages(&ended.stdout, is_success)
     })
 }

@@ -30,6 +30,7 @@
 //! | `progress` | stores the student's progress |
 //! | `compile` | compiles tests with cargo |
 //! | `claims` | runs the tests of a task, one for each claim |
+//! | `timed` | runs a student's code with a time limit that does not depend on the load |
 //! | `check` | the commands `check` and `watch` |
 //! | `code` | compares Rust files, ignoring comments, layout and imports |
 //! | `aid` | the commands `hint`, `solution` and `reset` |
@@ -73,6 +74,7 @@ mod offline;
 mod progress;
 mod sample;
 mod teaching;
+mod timed;
 mod verify;
 
 pub use cli::{main, standalone};

@@ -16,6 +16,7 @@ use crate::catalogue::Task;
 use crate::compile::REMARK;
 use crate::failure::Failure;
 use crate::process::{self, Bounds, Ended, Patience};
+use crate::timed::{self, Timed, UNBOUNDED};
 
 /// The crates that an engine's program names.
 const CRATES: [&str; 2] = ["course_api", "course_grader"];
@@ -60,10 +61,32 @@ pub(crate) struct Check {
     pub(crate) name: String,
     pub(crate) claim: String,
     pub(crate) seconds: f64,
-    /// The explanation, if it fails.
-    pub(crate) why: Option<String>,
+    pub(crate) verdict: Verdict,
     /// The common mistake that the grader has recognised.
     pub(crate) mistake: Option<String>,
+}
+
+#[derive(Debug)]
+pub(crate) enum Verdict {
+    Holds,
+    /// The explanation.
+    Fails(String),
+    /// The reason.
+    NotGraded(String),
+}
+
+/// How a stage is scored.
+pub(crate) struct Trial<'a> {
+    pub(crate) seeds: Option<u64>,
+    pub(crate) secret: &'a str,
+    pub(crate) limit: Duration,
+}
+
+/// The checks of a stage that have ended, in any order.
+pub(crate) struct Scored {
+    pub(crate) checks: Vec<Check>,
+    /// Why the others have not, if there are any.
+    pub(crate) why_not_all: String,
 }
 
 /// What cargo says about a crate that it has built.
@@ -171,18 +194,21 @@ impl Grader {
             }
         }
         rustc.arg("-o").arg(engine.program());
-        let ended = process::run(
-            &mut rustc,
-            Patience {
-                limit: Some(COMPILING),
-                remark: None,
-            },
-        )?;
-        Ok(match ended.status {
-            Some(status) if status.success() => Built::Ready(engine),
-            Some(_) => Built::Broken(ended.stderr.trim_end().to_owned()),
-            None => Built::Broken("Compiling it took too long.".to_owned()),
-        })
+        let patience = Patience {
+            limit: Some(COMPILING),
+            remark: None,
+        };
+        let ended = timed::run(&mut rustc, patience, UNBOUNDED)?.judged()?;
+        let errors = ended.stderr.trim_end().to_owned();
+        match ended.status {
+            Some(status) if status.success() => Ok(Built::Ready(engine)),
+            // An error without a place in the code is the machine's: a full disk, or no linker.
+            Some(status) if !errors.contains("--> ") => Err(Failure::Failed(format!(
+                "the compiler failed ({status}): {errors}"
+            ))),
+            Some(_) => Ok(Built::Broken(errors)),
+            None => Ok(Built::Broken("Compiling it took too long.".to_owned())),
+        }
     }
 }
 
@@ -221,7 +247,7 @@ impl Engine {
         arguments: &[String],
         secret: &str,
         limit: Option<Duration>,
-    ) -> Result<Ended, Failure> {
+    ) -> Result<Timed, Failure> {
         let mut command = Command::new(self.program());
         command.arg(stage.about.number.to_string()).args(arguments);
         command.current_dir(place);
@@ -243,28 +269,29 @@ impl Engine {
         arguments: &[String],
         secret: &str,
     ) -> Result<(String, bool), Failure> {
-        let ended = self.run(&self.root, stage, arguments, secret, None)?;
+        let ended = finished(self.run(&self.root, stage, arguments, secret, None)?)?;
         Ok((
             ended.stdout,
             ended.status.is_some_and(|status| status.success()),
         ))
     }
 
-    /// Runs all checks of a stage. Returns `None` if that takes longer than `limit`.
-    pub(crate) fn scores(
-        &self,
-        stage: &Task,
-        secret: &str,
-        limit: Duration,
-    ) -> Result<Option<Vec<Check>>, Failure> {
-        let ended = self.run(
+    /// The checks of a stage, without running them.
+    pub(crate) fn checks(&self, stage: &Task, seeds: Option<u64>) -> Result<Vec<Check>, Failure> {
+        parse_list(self.run(&self.folder, stage, &with_seeds("--list", seeds), "", None)?)
+    }
+
+    /// Runs all checks of a stage.
+    pub(crate) fn scores(&self, stage: &Task, trial: &Trial<'_>) -> Result<Scored, Failure> {
+        let arguments = with_seeds("--scores", trial.seeds);
+        let timed = self.run(
             &self.folder,
             stage,
-            &["--scores".to_owned()],
-            secret,
-            Some(limit),
+            &arguments,
+            trial.secret,
+            Some(trial.limit),
         )?;
-        parse_scores(&ended)
+        Ok(parse_scores(timed))
     }
 }
 
@@ -275,19 +302,29 @@ impl Drop for Engine {
     }
 }
 
-/// Runs a grader whose input is the secret. An engine that fails is not an error.
+pub(super) fn with_seeds(format: &str, seeds: Option<u64>) -> Vec<String> {
+    let seeds = seeds.map(|count| format!("--seeds={count}"));
+    seeds.into_iter().chain([format.to_owned()]).collect()
+}
+
+/// Runs a grader whose input is the secret.
 pub(super) fn run_grader(
     command: &mut Command,
     bounds: Bounds<'_>,
     limit: Option<Duration>,
-) -> Result<Ended, Failure> {
+) -> Result<Timed, Failure> {
     // The grader reads its input first, so it starts no process before the limit is set.
     command.arg("--secret-from-input");
     let patience = Patience {
         limit,
         remark: None,
     };
-    let ended = process::run_bounded(command, patience, bounds)?;
+    timed::run(command, patience, bounds)
+}
+
+/// Fails if the grader has ended without a verdict. An engine that fails is not an error.
+pub(super) fn finished(timed: Timed) -> Result<Ended, Failure> {
+    let ended = timed.judged()?;
     match ended.status {
         Some(status) if !matches!(status.code(), Some(0 | 1)) => {
             Err(Failure::Failed(match ended.stderr.trim_end() {
@@ -299,29 +336,46 @@ pub(super) fn run_grader(
     }
 }
 
-/// Returns `None` if the grader was stopped.
-pub(super) fn parse_scores(ended: &Ended) -> Result<Option<Vec<Check>>, Failure> {
-    if ended.status.is_none() {
-        return Ok(None);
-    }
-    let checks: Option<Vec<_>> = ended.stdout.lines().map(parse_check).collect();
-    let unreadable = || {
-        Failure::Failed(format!(
-            "cannot read the grader's scores:\n{}",
-            ended.stdout
-        ))
+pub(super) fn parse_list(timed: Timed) -> Result<Vec<Check>, Failure> {
+    let list = finished(timed)?.stdout;
+    let checks: Option<Vec<_>> = list.lines().map(parse_check).collect();
+    let unreadable = || Failure::Failed(format!("cannot read the grader's checks:\n{list}"));
+    checks.filter(|it| !it.is_empty()).ok_or_else(unreadable)
+}
+
+/// Keeps the checks that have ended, whatever became of the grader afterwards.
+pub(super) fn parse_scores(timed: Timed) -> Scored {
+    let lines = timed.ended.stdout.split_inclusive('\n');
+    let checks = lines.filter_map(|line| parse_check(line.strip_suffix('\n')?));
+    let checks = checks.collect();
+    let why_not_all = match finished(timed) {
+        Err(Failure::Failed(why)) => why,
+        Ok(Ended {
+            status: None,
+            is_loud: false,
+            ..
+        }) => "the stage reached its time limit. Set a higher --limit".to_owned(),
+        _ => "the grader gave no result".to_owned(),
     };
-    checks.ok_or_else(unreadable).map(Some)
+    Scored {
+        checks,
+        why_not_all,
+    }
 }
 
 fn parse_check(line: &str) -> Option<Check> {
     let [name, claim, result, seconds, mistake, why] =
         line.splitn(6, '\t').collect::<Vec<_>>().try_into().ok()?;
+    let why = why.replace(NEWLINE, "\n");
     Some(Check {
         name: name.to_owned(),
         claim: claim.to_owned(),
         seconds: seconds.parse().ok()?,
-        why: (result != "pass").then(|| why.replace(NEWLINE, "\n")),
+        verdict: match result {
+            "pass" => Verdict::Holds,
+            "fail" => Verdict::Fails(why),
+            _ => Verdict::NotGraded(why),
+        },
         mistake: (!mistake.is_empty()).then(|| mistake.to_owned()),
     })
 }

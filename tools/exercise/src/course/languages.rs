@@ -7,17 +7,21 @@ use super::program::{Tool, quoted};
 use crate::failure::Failure;
 use crate::{progress, say};
 
+#[derive(Debug)]
 pub(crate) struct Language {
     name: &'static str,
     /// Starts the engine, in its folder.
-    command: &'static str,
+    pub(crate) command: &'static str,
     /// The name of the student's file.
     pub(crate) file: &'static str,
     pub(crate) starter: &'static str,
-    /// Only for recognising a copy.
     pub(crate) solution: &'static str,
     /// The names and contents of the files that the student leaves alone.
     pub(crate) library: &'static [(&'static str, &'static str)],
+    /// How the line with the main function begins, if the language has one.
+    pub(crate) main: &'static str,
+    /// Whether all files of a folder are compiled together, below a manifest.
+    pub(crate) has_modules: bool,
 }
 
 pub(crate) const LANGUAGES: [Language; 2] = [
@@ -32,6 +36,8 @@ pub(crate) const LANGUAGES: [Language; 2] = [
         starter: course_file!("python/raft.py"),
         solution: course_file!("python/solution.py"),
         library: &[("course.py", course_file!("python/course.py"))],
+        main: "",
+        has_modules: false,
     },
     Language {
         name: "go",
@@ -44,6 +50,8 @@ pub(crate) const LANGUAGES: [Language; 2] = [
             ("course/course.go", course_file!("go/course/course.go")),
             ("course/protocol.go", course_file!("go/course/protocol.go")),
         ],
+        main: "func main(",
+        has_modules: true,
     },
 ];
 

@@ -18,9 +18,9 @@ mod verify;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-pub(crate) use build::{Built, Check, Grader, Profile};
-pub(crate) use languages::{LANGUAGES, write_starter};
-pub(crate) use program::{Program, Tool};
+pub(crate) use build::{Built, Check, Grader, Profile, Scored, Trial, Verdict};
+pub(crate) use languages::{LANGUAGES, Language, write_starter};
+pub(crate) use program::{Program, SOURCES, Tool, quoted};
 pub(crate) use verify::verify;
 
 use crate::catalogue::Task;

@@ -8,17 +8,18 @@ use std::{env, fmt, fs};
 
 use walkdir::{DirEntry, WalkDir};
 
-use super::build::{self, Check};
+use super::build::{self, Check, Scored, Trial, with_seeds};
 use super::{Options, PICTURE};
 use crate::catalogue::Task;
 use crate::failure::Failure;
-use crate::process::{self, Bounds, Ended, Patience};
+use crate::process::{Bounds, Patience};
+use crate::timed::{self, Timed, UNBOUNDED};
 use crate::words::indented;
 use crate::{copy, sample, say};
 
 /// The extensions that `watch` looks at. Watching all files would make an engine that writes a log
 /// start its own next check.
-const SOURCES: [&str; 28] = [
+pub(crate) const SOURCES: [&str; 28] = [
     "c", "cc", "clj", "cpp", "cs", "dart", "erl", "ex", "exs", "fs", "go", "h", "hpp", "hs",
     "java", "js", "kt", "lua", "mjs", "ml", "php", "py", "rb", "rs", "scala", "swift", "ts", "zig",
 ];
@@ -44,8 +45,9 @@ impl fmt::Display for Tool {
 }
 
 /// The command that starts an engine, with a grader that can run it.
+#[derive(Clone)]
 pub(crate) struct Program {
-    pub(crate) command: String,
+    command: String,
     tool: Tool,
     /// The executable `raft-grader`.
     grader: PathBuf,
@@ -74,18 +76,24 @@ impl Program {
         })
     }
 
+    /// The same grader, for another engine.
+    pub(crate) fn with_command(&self, command: &str) -> Self {
+        Program {
+            command: command.to_owned(),
+            ..self.clone()
+        }
+    }
+
     /// Starts the engine once in `folder`. Returns the explanation if it does not greet.
     pub(crate) fn try_start(&self, folder: &Path) -> Result<Option<String>, Failure> {
         let mut grader = Command::new(&self.grader);
         grader.args(["--greet", &self.command]).current_dir(folder);
         let remark = Some((Duration::from_secs(5), "Waiting for the engine to start."));
-        let ended = process::run(
-            &mut grader,
-            Patience {
-                limit: None,
-                remark,
-            },
-        )?;
+        let patience = Patience {
+            limit: None,
+            remark,
+        };
+        let ended = timed::run(&mut grader, patience, UNBOUNDED)?.judged()?;
         let lines: Vec<_> = ended.stderr.lines().collect();
         let errors = lines[lines.len().saturating_sub(MAX_ERROR_LINES)..].join("\n");
         match ended.status.map(|status| status.code()) {
@@ -103,27 +111,20 @@ impl Program {
 
     /// The checks of a stage, without running them.
     pub(crate) fn checks(&self, stage: &Task, seeds: Option<u64>) -> Result<Vec<Check>, Failure> {
-        let ended = self.judge(
-            Path::new("."),
-            stage,
-            &with_seeds("--list", seeds),
-            "",
-            None,
-        )?;
-        Ok(build::parse_scores(&ended)?.unwrap_or_default())
+        let arguments = with_seeds("--list", seeds);
+        build::parse_list(self.judge(Path::new("."), stage, &arguments, "", None)?)
     }
 
-    /// Runs all checks of a stage in `folder`. Returns `None` if that takes longer than `limit`.
+    /// Runs all checks of a stage in `folder`.
     pub(crate) fn scores(
         &self,
         folder: &Path,
         stage: &Task,
-        seeds: Option<u64>,
-        secret: &str,
-        limit: Duration,
-    ) -> Result<Option<Vec<Check>>, Failure> {
-        let arguments = with_seeds("--scores", seeds);
-        build::parse_scores(&self.judge(folder, stage, &arguments, secret, Some(limit))?)
+        trial: &Trial<'_>,
+    ) -> Result<Scored, Failure> {
+        let arguments = with_seeds("--scores", trial.seeds);
+        let timed = self.judge(folder, stage, &arguments, trial.secret, Some(trial.limit))?;
+        Ok(build::parse_scores(timed))
     }
 
     /// The engine keeps the environment, which interpreters and compilers need.
@@ -134,7 +135,7 @@ impl Program {
         arguments: &[String],
         secret: &str,
         limit: Option<Duration>,
-    ) -> Result<Ended, Failure> {
+    ) -> Result<Timed, Failure> {
         let mut grader = Command::new(&self.grader);
         grader.args(["--judge", &stage.about.number.to_string()]);
         grader.args(["--run", &self.command, "--tool", &self.tool.to_string()]);
@@ -173,7 +174,8 @@ impl Program {
             if !options.is_trace {
                 say!("{}\n", stage.heading());
             }
-            let ended = self.judge(here, stage, &options.arguments(&self.picture), secret, None)?;
+            let timed = self.judge(here, stage, &options.arguments(&self.picture), secret, None)?;
+            let ended = build::finished(timed)?;
             let passes = ended.status.is_some_and(|status| status.success());
             say!("{}", ended.stdout.trim_end());
             if options.is_trace || options.is_single() {
@@ -230,13 +232,8 @@ impl Program {
     }
 }
 
-fn with_seeds(format: &str, seeds: Option<u64>) -> Vec<String> {
-    let seeds = seeds.map(|count| format!("--seeds={count}"));
-    seeds.into_iter().chain([format.to_owned()]).collect()
-}
-
 /// Quotes a word for the user's shell. Double quotes work on all systems, so they are preferred.
-pub(super) fn quoted(word: &str) -> String {
+pub(crate) fn quoted(word: &str) -> String {
     match sample::quoted(word) {
         plain if plain == word => plain,
         _ if cfg!(windows) => format!("\"{}\"", word.replace('"', "\\\"")),

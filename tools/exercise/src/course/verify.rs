@@ -209,9 +209,14 @@ impl Verifier<'_> {
             return Ok(false);
         }
         self.expect_pass(stage, "the second engine", second)?;
-        let scores = idle.scores(stage, "", LIMIT)?;
-        if scores.is_none_or(|checks| checks.is_empty() || checks.iter().any(|it| it.why.is_none()))
-        {
+        let trial = super::Trial {
+            seeds: None,
+            secret: "",
+            limit: LIMIT,
+        };
+        let checks = idle.scores(stage, &trial)?.checks;
+        let fails = |it: &super::Check| matches!(it.verdict, super::Verdict::Fails(_));
+        if checks.len() != idle.checks(stage, None)?.len() || !checks.iter().all(fails) {
             self.find(stage, "an engine that does nothing gets a point");
         }
         Ok(true)

@@ -1,7 +1,7 @@
 //! Grades the programs that students wrote while following a chapter: `grade DIR 05.program`.
 
 use std::path::{Path, PathBuf};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use start::Chapter;
 use walkdir::{DirEntry, WalkDir};
@@ -9,13 +9,15 @@ use walkdir::{DirEntry, WalkDir};
 use super::handed_in::{self, Entry, Student};
 use super::scores::{self, ClaimScore, Score, State, TaskScore};
 use super::witness::Trial;
-use super::{COMPILING, GradeOptions, names, search};
+use super::{GradeOptions, names, search};
 use crate::catalogue::Claim;
 use crate::claims::Outcome;
 use crate::compile;
 use crate::failure::Failure;
 use crate::lesson::{Built, Crate, LIMIT_FACTOR, MAIN, Runner, Tests};
 
+/// The time limit for compiling a crate, with the dependencies that the student has added.
+const COMPILING: Duration = Duration::from_secs(600);
 /// A test that fails after this time may have missed a deadline because the machine was busy.
 const SLOW: Duration = Duration::from_secs(2);
 
@@ -25,20 +27,18 @@ pub(crate) fn grade(
     chapter: Chapter,
     options: &GradeOptions,
 ) -> Result<bool, Failure> {
-    let (all, files) = handed_in::read_files(&options.submissions)?;
-    if all.students.is_empty() || options.submissions.join(MAIN).exists() {
+    let is_single = options.is_single || options.submissions.join(MAIN).exists();
+    let all = handed_in::read_files(&options.submissions, is_single)?;
+    if all.students.is_empty() {
         return Err(Failure::Failed(format!(
-            "{} must contain a folder for each student, and no crate of its own. Unpack archives first",
+            "{} must contain a crate, or a folder for each student. Unpack archives first",
             options.submissions.display()
         )));
     }
     eprintln!("Checking the book's own program on this machine.");
     let mut runner = Runner::open(root, chapter, compile::WAIT)?;
-    let began = Instant::now();
     let claims = runner.claims(&build_book(&runner)?)?;
-    // The book's program may have been compiled already, so its time can be far too short.
-    let (factor, least) = COMPILING;
-    runner.patience.limit = Some(least.max(began.elapsed()) * factor);
+    runner.patience.limit = Some(COMPILING);
     runner.patience.remark = None;
     let class = Class {
         runner,
@@ -47,7 +47,7 @@ pub(crate) fn grade(
         options,
     };
     class.check_machine()?;
-    super::grade_class(&all, options, |_| 1, |it| class.grade(it, &files[&it.id]))
+    super::grade_class(&all, options, |_| 1, |it| class.grade(it))
 }
 
 fn build_book(runner: &Runner<'_>) -> Result<Tests, Failure> {
@@ -86,7 +86,7 @@ impl Class<'_> {
         }
     }
 
-    fn grade(&self, student: &Student<'_>, sent: &[Entry]) -> Result<Score, Failure> {
+    fn grade(&self, student: &Student<'_>) -> Result<Score, Failure> {
         let mut task = TaskScore {
             task: format!("{}.program", self.chapter),
             title: format!("The program of chapter {}", self.chapter),
@@ -99,7 +99,7 @@ impl Class<'_> {
             why: None,
         };
         let mut notes = Vec::new();
-        let crates = find(sent, self.chapter);
+        let crates = find(&student.entries, self.chapter);
         if let Some((folder, relative)) = crates.first() {
             let file = task.file.insert(relative.join(MAIN)).display();
             if crates.len() > 1 {
@@ -109,22 +109,17 @@ impl Class<'_> {
                 ));
             }
             match self.judge(folder, &mut task, &mut notes) {
-                Err(Failure::Failed(why)) => {
-                    let start: Vec<_> = why.lines().take(2).collect();
-                    notes.push(format!("not graded: {}", start.join(" ")));
-                    (task.state, task.why) = (State::NotGraded, Some(scores::shortened(&why)));
-                }
+                Err(Failure::Failed(why)) => task.leave_open(&why),
                 other => other?,
             }
-        } else {
-            notes.push(format!(
-                "found no {MAIN}. If it is in an archive, unpack it and grade again"
+        } else if let Some(archive) = find_archive(&student.entries) {
+            task.leave_open(&format!(
+                "{archive} is an archive. Unpack it and grade again"
             ));
+        } else {
+            notes.push(format!("found no {MAIN}"));
         }
-        Ok(Score {
-            notes,
-            ..Score::new(student, vec![task])
-        })
+        Ok(Score::new(student, vec![task], notes))
     }
 
     fn judge(
@@ -142,23 +137,44 @@ impl Class<'_> {
                 task.state = State::Broken;
             }
             Built::Ready(tests) => {
-                let trials = self.runner.try_all(&tests, &self.claims, self.limit())?;
-                let is_doubtful = |it: &Trial<'_>| it.outcome != Outcome::Holds && it.took > SLOW;
+                let mut trials = self.runner.try_all(&tests, &self.claims, self.limit())?;
+                let is_doubtful = |it: &Trial<'_>| {
+                    !matches!(it.outcome, Outcome::Holds | Outcome::NotGraded(_)) && it.took > SLOW
+                };
                 if trials.iter().any(is_doubtful) {
-                    self.check_machine()?;
-                    notes.push(
-                        "a test failed slowly or timed out. It counts, because the book's program \
-                         passed right afterwards"
-                            .into(),
-                    );
+                    match self.check_machine() {
+                        Ok(()) => notes.push(
+                            "a test failed slowly or timed out. It counts, because the book's \
+                             program passed right afterwards"
+                                .into(),
+                        ),
+                        Err(Failure::Failed(why)) => {
+                            for trial in trials.iter_mut().filter(|it| is_doubtful(it)) {
+                                trial.outcome = Outcome::NotGraded(why.clone());
+                            }
+                        }
+                        Err(other) => return Err(other),
+                    }
                 }
-                task.claims = trials.iter().map(|it| scores::judged(&[], it)).collect();
-                task.held = task.claims.iter().filter(|it| it.holds).count();
                 task.state = State::Tried;
+                task.set_claims(trials.iter().map(|it| scores::judged(&[], it)).collect());
             }
         }
         Ok(())
     }
+}
+
+/// The name of an archive among a student's uploads that has not been unpacked.
+fn find_archive(sent: &[Entry]) -> Option<String> {
+    let mut files = sent
+        .iter()
+        .flat_map(|it| WalkDir::new(&it.path).max_depth(2))
+        .flatten();
+    files.find_map(|file| {
+        let name = file.file_name().to_string_lossy();
+        (names::archive(&name).is_some() && !names::is_unpacked(file.path()))
+            .then(|| name.into_owned())
+    })
 }
 
 /// Finds a student's crates: the folder of each, and its path inside the submission. Those with the

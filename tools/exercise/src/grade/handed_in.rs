@@ -7,10 +7,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use super::OWN_FILES;
 use super::known::Known;
 use super::names;
 use super::search::{Answer, Search};
+use super::{GradeOptions, OWN_FILES, engines};
 use crate::catalogue::FOLDER;
 use crate::failure::Failure;
 
@@ -21,10 +21,54 @@ pub(crate) struct Student<'a> {
     pub(crate) id: String,
     /// The student's name, without anything added by a learning platform.
     pub(crate) name: String,
-    /// At most one answer for each task, in the tasks' order.
+    /// The learning platform's id for the student, or else the name of the folder.
+    pub(crate) platform_id: String,
+    /// The files and folders, under the names that the student gave them.
+    pub(super) entries: Vec<Entry>,
+    /// One answer for each task that has any, in the tasks' order. The course may have several, in
+    /// the order in which to try them.
     pub(crate) answers: Vec<Answer<'a>>,
     /// Files that were not graded, and decisions that the teacher should know about.
     pub(crate) notes: Vec<String>,
+    /// The notes on places that may hide an answer, such as an archive.
+    pub(crate) obstacles: Vec<String>,
+    /// Code that may be an engine, but does not say how to start it.
+    pub(crate) sources: Vec<String>,
+}
+
+impl<'a> Student<'a> {
+    /// A student without files. `name` is that of a folder or a file in the class's folder.
+    fn called(name: &str, is_folder: bool) -> Self {
+        let sender = names::sender(name);
+        let key = sender.as_ref().filter(|_| !is_folder).map(|it| it.key);
+        Student {
+            id: key.unwrap_or(name).to_owned(),
+            name: sender.as_ref().map_or(name, |it| it.name).to_owned(),
+            platform_id: sender.as_ref().map_or(name, |it| it.id).to_owned(),
+            entries: Vec::new(),
+            answers: Vec::new(),
+            notes: Vec::new(),
+            obstacles: Vec::new(),
+            sources: Vec::new(),
+        }
+    }
+
+    fn add(&mut self, entry: Entry) {
+        if entry.is_folder && !self.entries.iter().any(|it| it.is_folder) {
+            self.id.clone_from(&entry.name);
+        }
+        let name = names::sender(&entry.name).map_or(&*entry.name, |it| it.file);
+        // Blackboard adds a file of its own to each submission.
+        if entry.is_folder || !name.is_empty() {
+            let name = name.to_owned();
+            self.entries.push(Entry { name, ..entry });
+        }
+    }
+
+    /// The answers to the course.
+    pub(super) fn engines(&self) -> impl Iterator<Item = &Answer<'a>> {
+        self.answers.iter().filter(|it| it.task.is_stage())
+    }
 }
 
 /// A folder of submissions.
@@ -33,122 +77,101 @@ pub(crate) struct Submissions<'a> {
     pub(crate) students: Vec<Student<'a>>,
     /// Notes on files that belong to no student.
     pub(crate) notes: Vec<String>,
-}
-
-/// The files and folders of one student.
-struct Sent {
-    name: String,
-    /// Each file or folder, paired with its original name (without the learning platform's prefix).
-    /// For a folder, this string is empty.
-    entries: Vec<(Entry, String)>,
+    /// Whether the path that was given is itself the submission.
+    pub(crate) is_single: bool,
 }
 
 /// A file or a folder.
-#[derive(Clone)]
+#[derive(Clone, Debug)]
 pub(super) struct Entry {
     pub(super) name: String,
     pub(super) is_folder: bool,
     pub(super) path: PathBuf,
 }
 
-/// The files and folders that each student has sent, under their original names, by student id.
-type Uploads = BTreeMap<String, Vec<Entry>>;
-
-impl Sent {
-    /// The student, without answers. `key` is the prefix of the student's files.
-    fn student<'a>(&self, key: String) -> Student<'a> {
-        let first = self.entries.iter().find(|(entry, _)| entry.is_folder);
-        Student {
-            id: first.map_or(key, |(entry, _)| entry.name.clone()),
-            name: self.name.clone(),
-            answers: Vec::new(),
+/// Finds the students and their files, without looking for answers.
+pub(super) fn read_files(path: &Path, is_single: bool) -> Result<Submissions<'static>, Failure> {
+    if is_single || path.is_file() {
+        let path = fs::canonicalize(path).map_err(|error| Failure::file("open", path, &error))?;
+        let name = path
+            .file_name()
+            .unwrap_or_default()
+            .to_string_lossy()
+            .into_owned();
+        let is_folder = path.is_dir();
+        let mut student = Student::called(&name, is_folder);
+        student.add(Entry {
+            name,
+            is_folder,
+            path,
+        });
+        return Ok(Submissions {
+            students: vec![student],
             notes: Vec::new(),
-        }
-    }
-}
-
-/// Finds the students of a class and their files, without looking for answers in Rust.
-pub(super) fn read_files(folder: &Path) -> Result<(Submissions<'static>, Uploads), Failure> {
-    let (sent, notes) = by_student(entries(folder)?);
-    let (mut students, mut uploads) = (Vec::new(), Uploads::new());
-    for (key, sent) in sent {
-        let student = sent.student(key);
-        let files = sent
-            .entries
-            .into_iter()
-            .map(|(entry, name)| Entry { name, ..entry });
-        let files = files.filter(|it| it.is_folder || !it.name.is_empty());
-        uploads.insert(student.id.clone(), files.collect());
-        students.push(student);
-    }
-    tell_apart(&mut students);
-    Ok((Submissions { students, notes }, uploads))
-}
-
-/// Reads the submissions of a class. `root` is the repository.
-pub(crate) fn read<'a>(
-    root: &Path,
-    folder: &Path,
-    known: &[Known<'a>],
-) -> Result<Submissions<'a>, Failure> {
-    let entries = entries(folder)?;
-    refuse_one_student(folder, &entries, known)?;
-    let (sent, mut notes) = by_student(entries);
-    let support = support(root, known)?;
-    let is_alone = sent.len() == 1;
-    let mut students = Vec::new();
-    for (key, sent) in sent {
-        let base = match &sent.entries[..] {
-            [(entry, _)] if entry.is_folder => &entry.path,
-            _ => folder,
-        };
-        let mut search = Search::new(known, base, &support);
-        for (entry, file) in &sent.entries {
-            if entry.is_folder {
-                search.look_into(&entry.path, None, 0);
-            } else if !file.is_empty() {
-                search.look_at(&entry.path, file, None, false);
-            }
-        }
-        if is_alone && search.is_like_a_class() {
-            notes.push(format!(
-                "{} seems to contain the folders of several students. If so, grade that folder",
-                base.display()
-            ));
-        }
-        let (answers, notes) = search.finish();
-        students.push(Student {
-            answers,
-            notes,
-            ..sent.student(key)
+            is_single: true,
         });
     }
-    tell_apart(&mut students);
-    Ok(Submissions { students, notes })
-}
-
-/// Groups files and folders by student. Also returns notes on the files that belong to no student.
-fn by_student(entries: Vec<Entry>) -> (BTreeMap<String, Sent>, Vec<String>) {
-    let mut sent: BTreeMap<String, Sent> = BTreeMap::new();
-    let mut notes = Vec::new();
-    for entry in entries {
-        let sender = names::sender(&entry.name);
-        let (key, name, file) = match &sender {
-            Some(it) => (it.key, it.name, it.file),
-            None if entry.is_folder => (entry.name.as_str(), entry.name.as_str(), ""),
+    let (mut students, mut notes) = (BTreeMap::new(), Vec::new());
+    for entry in entries(path)? {
+        let key = match names::sender(&entry.name) {
+            Some(sender) => sender.key,
+            None if entry.is_folder => &entry.name,
             None => {
                 notes.extend(note_on(&entry));
                 continue;
             }
         };
-        let (name, file) = (name.to_owned(), file.to_owned());
-        let its = sent.entry(key.to_owned()).or_insert_with(|| Sent {
-            name,
-            entries: Vec::new(),
-        });
-        its.entries.push((entry, file));
+        let student = students.entry(key.to_owned());
+        student
+            .or_insert_with(|| Student::called(&entry.name, entry.is_folder))
+            .add(entry);
     }
-    (sent, notes)
+    let mut students: Vec<_> = students.into_values().collect();
+    tell_apart(&mut students);
+    Ok(Submissions {
+        students,
+        notes,
+        is_single: false,
+    })
+}
+
+/// Reads the submissions of a class, or a single one. `root` is the repository, if there is one.
+pub(crate) fn read<'a>(
+    root: Option<&Path>,
+    known: &[Known<'a>],
+    options: &GradeOptions,
+) -> Result<Submissions<'a>, Failure> {
+    let folder = &options.submissions;
+    let support = root.map_or(Ok(BTreeSet::new()), |root| support(root, known))?;
+    let named = engines::named_files(options.run.as_deref().unwrap_or_default());
+    let is_single = options.is_single
+        || folder.is_file()
+        || is_one_student(folder, known, Search::new(known, folder, &support, &named))?;
+    let mut all: Submissions<'a> = read_files(folder, is_single)?;
+    let is_alone = all.students.len() == 1 && !is_single;
+    for student in &mut all.students {
+        let base = match &student.entries[..] {
+            [entry] if entry.is_folder => entry.path.clone(),
+            [entry] if is_single => entry.path.with_file_name(""),
+            _ => folder.clone(),
+        };
+        let mut search = Search::new(known, &base, &support, &named);
+        for entry in &student.entries {
+            if entry.is_folder {
+                search.look_into(&entry.path, None, 0);
+            } else {
+                search.look_at(&entry.path, &entry.name, None, false);
+            }
+        }
+        if is_alone && search.is_like_a_class() {
+            all.notes.push(format!(
+                "{} seems to contain the folders of several students. If so, grade that folder",
+                base.display()
+            ));
+        }
+        search.finish(student, options.run.is_some());
+    }
+    Ok(all)
 }
 
 /// The entries of a folder, sorted, without files that an operating system or the grader wrote.
@@ -178,39 +201,33 @@ fn has_scores(entry: &Entry) -> bool {
     names.peek().is_some() && names.all(|name| OWN_FILES.iter().any(|own| name == *own))
 }
 
-/// Returns an error if the folder holds the submission of a single student instead of a class.
-fn refuse_one_student(
+/// Whether the folder is the submission of one student, and not a class.
+fn is_one_student(
     folder: &Path,
-    entries: &[Entry],
     known: &[Known<'_>],
-) -> Result<(), Failure> {
-    let is_of_repository = |name: &str| {
-        [FOLDER, "src"].contains(&name) || known.iter().any(|it| it.task.folder.ends_with(name))
+    mut search: Search<'_, '_>,
+) -> Result<bool, Failure> {
+    let entries = entries(folder)?;
+    let is_of_repository = |it: &Entry| {
+        let is_crate = known
+            .iter()
+            .any(|known| !known.task.is_stage() && known.task.folder.ends_with(&it.name));
+        it.is_folder && (is_crate || [FOLDER, "src"].contains(&&*it.name))
     };
-    let is_answer = |name: &str| {
-        let is_named = |it: &Known<'_>| name == format!("{}.rs", it.task.name);
-        known.iter().any(is_named)
-    };
-    let has_folders = entries.iter().any(|it| it.is_folder);
-    let is_from_one_student = |it: &&Entry| {
-        it.is_folder && is_of_repository(&it.name) || !has_folders && is_answer(&it.name)
-    };
-    match entries.iter().find(is_from_one_student) {
-        Some(entry) => Err(Failure::Usage(format!(
-            "{} contains `{}`, so it looks like the submission of one student. Instead, pass the \
-             folder that contains a folder for each student",
-            folder.display(),
-            entry.name
-        ))),
-        None => Ok(()),
+    let has_sources = entries.iter().any(is_of_repository);
+    let is_download = entries.iter().any(|it| names::sender(&it.name).is_some());
+    if is_download || !has_sources && entries.iter().all(|it| it.is_folder) {
+        return Ok(false);
     }
+    search.look_into(folder, None, 0);
+    Ok(search.is_flat() || has_sources && !search.is_like_a_class())
 }
 
 /// Returns a note about a stray file next to the students' folders.
 fn note_on(entry: &Entry) -> Option<String> {
     let name = &entry.name;
     match names::archive(name) {
-        Some(folder) if entry.path.with_file_name(folder).is_dir() => None,
+        Some(_) if names::is_unpacked(&entry.path) => None,
         Some(folder) => Some(format!(
             "{name} is an archive. If it is a submission, unpack it into a folder `{folder}` and grade \
              again"

@@ -31,11 +31,11 @@ fn case(task: &TaskScore, claim: &ClaimScore) -> TestCase {
     case.time = Duration::try_from_secs_f64(claim.seconds).ok();
     if !claim.holds {
         let (kind, words) = match task.state {
+            _ if !claim.is_graded => (NonSuccessKind::Error, "not graded"),
             State::Missing => (NonSuccessKind::Failure, "not handed in"),
             State::NotBegun => (NonSuccessKind::Failure, "not begun"),
             State::Broken => (NonSuccessKind::Failure, "does not compile"),
-            State::Tried => (NonSuccessKind::Failure, "does not hold"),
-            State::NotGraded => (NonSuccessKind::Error, "not graded"),
+            State::Tried | State::NotGraded => (NonSuccessKind::Failure, "does not hold"),
         };
         let why = claim.why.as_deref().or(task.why.as_deref());
         case.status = TestCaseStatus::non_success(kind);

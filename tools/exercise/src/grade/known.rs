@@ -56,6 +56,16 @@ impl<'a> Known<'a> {
         })
     }
 
+    /// The course's file, for `raft-grader`, which has no repository. `task` is the first stage.
+    pub(crate) fn built_in(task: &'a Task) -> Self {
+        Known {
+            task,
+            is_asked: true,
+            starter: course_file!("starter.rs").to_owned(),
+            solution: course_file!("stages/1/solution.rs").to_owned(),
+        }
+    }
+
     pub(crate) fn likeness(&self, answer: &str) -> Likeness {
         if code::is_same(answer, &self.starter) {
             Likeness::Starter
@@ -116,9 +126,12 @@ pub(crate) fn recognize<'k, 'a>(
 ) -> Option<&'k Known<'a>> {
     let named: Vec<_> = known.iter().filter(|it| it.is_named(label.stem)).collect();
     let titled: Vec<_> = known.iter().filter(|it| it.has_title(answer)).collect();
+    let is_its = |it: &&Known<'_>| it.task.is_stage() && label.is_rust && is_engine(answer);
+    let of_course: Vec<_> = known.iter().filter(is_its).collect();
     let likely = only(titled.iter().filter(|it| it.fits(answer)))
         .or_else(|| only(named.iter().filter(|it| it.fits(answer))))
-        .or_else(|| only(titled.iter()));
+        .or_else(|| only(titled.iter()))
+        .or_else(|| of_course.first());
     let is_in_chapter = |it: &&&Known<'_>| Some(it.task.chapter) == label.chapter;
     let by_name = || {
         only(named.iter().filter(is_in_chapter))
@@ -128,6 +141,10 @@ pub(crate) fn recognize<'k, 'a>(
     likely
         .or_else(|| by_name().filter(|_| label.is_rust))
         .copied()
+}
+
+fn is_engine(answer: &str) -> bool {
+    answer.contains("course_api") && answer.contains("Node for Raft")
 }
 
 fn only<T>(mut items: impl Iterator<Item = T>) -> Option<T> {

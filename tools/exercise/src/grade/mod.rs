@@ -5,27 +5,37 @@
 //! | `handed_in` | finds the students in a folder of submissions |
 //! | `search` | finds the answers in one student's submission |
 //! | `known` | recognizes which task a file answers |
+//! | `engines` | recognizes the files of an engine in another language |
 //! | `names` | parses file names altered by learning platforms, browsers and editors |
 //! | `build` | compiles the answers so that errors in one do not affect the others |
 //! | `witness` | tests a claim, and prevents the answer from faking the result |
-//! | `stages` | grades the one file of the course, stage by stage |
-//! | `programs` | grades engines of the course in other languages |
+//! | `stages` | grades the engines of the course, stage by stage |
+//! | `programs` | starts and grades an engine in another language |
+//! | `project` | copies such an engine, and repairs its packaging |
+//! | `errors` | picks the line to quote from a program's errors |
 //! | `crates` | grades the programs that students wrote while following a chapter |
 //! | `scores` | collects the results, in the format of `scores.json` |
-//! | `junit` | writes the results as `junit.xml` |
+//! | `csv`, `junit`, `gradescope` | write the results for other programs |
 //! | `table` | prints the results for the teacher |
 //!
 //! The book's own solutions are graded first. All claims must hold for them. Otherwise something is
-//! wrong with the machine, and nobody gets a score. The time limit for compiling a student's
-//! answers depends on how long it takes to compile these solutions.
+//! wrong with the machine, and nobody gets a score.
+//!
+//! The rule: a claim fails only because of the answer. If the machine or the packaging prevents a
+//! verdict, the claim is *not graded*, and every output says so.
 
 mod build;
 pub(crate) mod crates;
+mod csv;
+mod engines;
+mod errors;
+mod gradescope;
 mod handed_in;
 mod junit;
 mod known;
 mod names;
-pub(crate) mod programs;
+mod programs;
+mod project;
 mod scores;
 mod search;
 mod stages;
@@ -33,10 +43,12 @@ mod table;
 pub(crate) mod witness;
 
 use std::collections::BTreeSet;
+use std::error::Error;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant, SystemTime};
 
 use build::{Builder, Built};
+use engines::Form;
 use handed_in::{Student, Submissions};
 use known::Known;
 use scores::{Score, Scores, State, TaskScore};
@@ -49,28 +61,41 @@ use crate::catalogue::Task;
 use crate::check::Workspace;
 use crate::claims::Outcome;
 use crate::failure::Failure;
-use crate::progress;
 use crate::say;
+use crate::{course, progress};
 
-/// The files that grading writes.
-const OWN_FILES: [&str; 2] = ["scores.json", "junit.xml"];
-/// The time limit for compiling a student's answers, as `(factor, minimum)`. The limit is `factor`
-/// times the compile time of the book's solutions, but at least `minimum`.
-const COMPILING: (u32, Duration) = (10, Duration::from_secs(60));
+/// The files that grading writes. The last is only for a single student.
+const OWN_FILES: [&str; 4] = ["scores.csv", "scores.json", "junit.xml", "results.json"];
+/// The time limit for compiling a student's answers. If they reach it together, each gets it again.
+const COMPILING: Duration = Duration::from_secs(120);
 
 /// What to grade, and how.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(crate) struct GradeOptions {
-    /// The folder with the submissions.
+    /// The folder with the submissions, or a single submission.
     pub(crate) submissions: PathBuf,
-    /// The folder for the scores.
-    pub(crate) out: PathBuf,
+    /// Whether `submissions` is a single submission, even if it looks like a class.
+    pub(crate) is_single: bool,
+    /// The folder for the scores, if not the usual one.
+    pub(crate) out: Option<PathBuf>,
     /// The time limit for a task.
     pub(crate) limit: Duration,
     /// The text from which the course's seeds are derived, in place of the public ones.
     pub(crate) secret: Option<String>,
-    /// How many seeds an engine in another language faces, if not the usual number.
+    /// How many seeds an engine faces, if not the usual number.
     pub(crate) seeds: Option<u64>,
+    /// The teacher's command for starting an engine.
+    pub(crate) run: Option<String>,
+}
+
+impl GradeOptions {
+    fn trial(&self) -> course::Trial<'_> {
+        course::Trial {
+            seeds: self.seeds,
+            secret: self.secret.as_deref().unwrap_or_default(),
+            limit: self.limit * stages::LIMIT_FACTOR,
+        }
+    }
 }
 
 /// Grades these tasks. If none are given, grades every chapter for which at least one student
@@ -85,35 +110,29 @@ pub(crate) fn grade(
     let tasks_of_all = tasks_of_all.chain(workspace.course.first());
     let known = tasks_of_all.map(|task| Known::read(&workspace.root, task, tasks));
     let mut known = known.collect::<Result<Vec<_>, _>>()?;
-    let all = handed_in::read(&workspace.root, &options.submissions, &known)?;
-    // Print the notes before grading, so that the teacher can unpack a forgotten archive without
-    // waiting for the scores.
-    for note in &all.notes {
-        eprintln!("{}", table::shown(note));
-    }
+    let mut all = read(Some(&workspace.root), &known, !tasks.is_empty(), options)?;
     let begun = all.students.iter().flat_map(|student| &student.answers);
     let begun: Vec<_> = begun.filter(|answer| answer.is_begun()).collect();
-    if begun.is_empty() {
-        for student in &all.students {
-            for note in &student.notes {
-                eprintln!("{}: {}", table::shown(&student.name), table::shown(note));
-            }
-        }
-        return Err(Failure::Failed(format!(
-            "found no answers in {}. It must contain a folder for each student, with their files \
-             anywhere inside",
-            options.submissions.display()
-        )));
-    }
-    let has_engines = begun.iter().any(|answer| answer.task.is_stage());
-    let stages = match tasks {
-        [] if has_engines => workspace.course.iter().collect(),
-        _ => tasks
+    // A script among the answers to a chapter must not make the course count for everybody.
+    let has_engines = begun.iter().all(|it| it.task.is_stage())
+        || begun
             .iter()
-            .copied()
-            .filter(|task| task.is_stage())
-            .collect::<Vec<_>>(),
+            .any(|it| it.task.is_stage() && matches!(it.form, Form::Rust));
+    let is_due = |it: &&Task| match tasks {
+        [] => has_engines,
+        _ => tasks.iter().any(|task| task.id() == it.id()),
     };
+    let stages: Vec<_> = workspace.course.iter().filter(is_due).collect();
+    if let Some(engine) = begun
+        .iter()
+        .find(|it| it.task.is_stage())
+        .filter(|_| tasks.is_empty() && !has_engines)
+    {
+        let file = engine.path.display();
+        all.notes.push(format!(
+            "{file} may be an engine. To grade the course, name its stages"
+        ));
+    }
     known.retain(|it| !it.task.is_stage());
     let chapters: BTreeSet<_> = begun.iter().map(|answer| answer.task.chapter).collect();
     let is_asked = |it: &&Known<'_>| {
@@ -137,9 +156,10 @@ pub(crate) fn grade(
         "Checking the book's own solutions on this machine.\n\
          (The first time, compiling takes about a minute.)"
     );
+    let prepare = || Stages::prepare(Some(workspace), &stages, &all.students, options);
     let mut class = Class {
         asked,
-        stages: Stages::prepare(workspace, &stages, options)?,
+        stages: (!stages.is_empty()).then(prepare).transpose()?,
         builder: Builder {
             bench: &bench,
             known: &known,
@@ -148,10 +168,65 @@ pub(crate) fn grade(
         options,
     };
     class.prove_solutions()?;
-    let is_work =
-        |it: &&Answer<'_>| class.is_to_try(it) || class.stages.is_some() && it.task.is_stage();
-    let answers = |student: &Student<'_>| student.answers.iter().filter(is_work).map(|_| 1).sum();
+    let answers = |student: &Student<'_>| {
+        let has_engine = class.stages.is_some() && student.engines().next().is_some();
+        let to_try = student.answers.iter().filter(|it| class.is_to_try(it));
+        to_try.map(|_| 1).sum::<u32>() + u32::from(has_engine)
+    };
     grade_class(&all, options, answers, |student| class.grade_one(student))
+}
+
+/// Grades these stages of `course` without the repository, as `raft-grader` does. Returns whether
+/// every engine could be graded.
+pub(crate) fn grade_engines(
+    course: &[Task],
+    stages: &[&Task],
+    options: &GradeOptions,
+) -> Result<bool, Failure> {
+    let known: Vec<_> = course.first().map(Known::built_in).into_iter().collect();
+    let all = read(None, &known, true, options)?;
+    let stages = Stages::prepare(None, stages, &all.students, options)?;
+    grade_class(
+        &all,
+        options,
+        |_| 1,
+        |student| {
+            let graded = stages.grade(student)?;
+            Ok(Score::new(student, graded.tasks, graded.notes))
+        },
+    )
+}
+
+/// Reads the submissions, and fails if there is nothing to grade.
+fn read<'a>(
+    root: Option<&Path>,
+    known: &[Known<'a>],
+    has_tasks: bool,
+    options: &GradeOptions,
+) -> Result<Submissions<'a>, Failure> {
+    let all = handed_in::read(root, known, options)?;
+    // Print the notes before grading, so that the teacher can unpack a forgotten archive without
+    // waiting for the scores.
+    for note in &all.notes {
+        eprintln!("{}", table::shown(note));
+    }
+    let has_work = |it: &Student<'_>| {
+        let is_expected = all.is_single || options.run.is_some() || !it.sources.is_empty();
+        it.answers.iter().any(Answer::is_begun) || has_tasks && is_expected
+    };
+    if all.students.iter().any(has_work) {
+        return Ok(all);
+    }
+    for student in &all.students {
+        for note in &student.notes {
+            eprintln!("{}: {}", table::shown(&student.name), table::shown(note));
+        }
+    }
+    Err(Failure::Failed(format!(
+        "found no answers in {}. It must be one submission, or contain a folder for each student, \
+         with their files anywhere inside",
+        options.submissions.display()
+    )))
 }
 
 /// Finds the tasks whose starter or solution the grader cannot recognize without knowing the
@@ -178,7 +253,7 @@ pub(crate) fn unrecognized(workspace: &Workspace, tasks: &[&Task]) -> Result<Vec
 /// The information needed to grade a student's answers.
 struct Class<'a, 'b> {
     asked: Vec<&'a Task>,
-    stages: Option<Stages>,
+    stages: Option<Stages<'b>>,
     builder: Builder<'a, 'b>,
     options: &'b GradeOptions,
 }
@@ -186,7 +261,6 @@ struct Class<'a, 'b> {
 impl<'a> Class<'a, '_> {
     /// Grades the book's own solutions, and sets the time limit for compiling.
     fn prove_solutions(&mut self) -> Result<(), Failure> {
-        let began = Instant::now();
         let of = |task: &Task| {
             self.builder
                 .known
@@ -198,8 +272,7 @@ impl<'a> Class<'a, '_> {
             .iter()
             .filter_map(|task| Some((*task, of(task)?.solution.clone())));
         let built = self.builder.build(&texts.collect::<Vec<_>>())?;
-        let (times, least) = COMPILING;
-        self.builder.limit = Some(least.max(began.elapsed() * times));
+        self.builder.limit = Some(COMPILING);
         for (task, built) in built {
             let wrong = |what: &str| {
                 Err(Failure::Failed(format!(
@@ -215,6 +288,7 @@ impl<'a> Class<'a, '_> {
             for Trial { claim, outcome, .. } in self.try_all(task, &program)? {
                 match scores::reason(&outcome) {
                     None => {}
+                    Some(_) if matches!(outcome, Outcome::NotGraded(_)) => {}
                     Some(_) if outcome == Outcome::TooLong => {
                         return wrong("it took too long. Set a higher --limit");
                     }
@@ -250,12 +324,13 @@ impl<'a> Class<'a, '_> {
                 .map(|(_, built)| built);
             tasks.push(self.score(task, answer, built)?);
         }
+        let mut notes = Vec::new();
         if let Some(stages) = &self.stages {
-            tasks.extend(
-                stages.grade(student.answers.iter().find(|answer| answer.task.is_stage()))?,
-            );
+            let graded = stages.grade(student)?;
+            tasks.extend(graded.tasks);
+            notes = graded.notes;
         }
-        Ok(Score::new(student, tasks))
+        Ok(Score::new(student, tasks, notes))
     }
 
     fn score(
@@ -277,8 +352,8 @@ impl<'a> Class<'a, '_> {
             Some(Built::Unclear(why)) => untried(State::NotGraded, Some(why.clone())),
             Some(Built::Ready(program)) => match self.try_all(task, program) {
                 Ok(tried) => Ok(TaskScore::tried(task, answer, &tried)),
-                Err(Failure::Stopped) => Err(Failure::Stopped),
-                Err(why) => untried(State::NotGraded, Some(why.to_string())),
+                Err(Failure::Failed(why)) => untried(State::NotGraded, Some(why)),
+                Err(other) => Err(other),
             },
         }
     }
@@ -298,6 +373,14 @@ fn grade_class<'a>(
     grade_one: impl Fn(&Student<'a>) -> Result<Score, Failure>,
 ) -> Result<bool, Failure> {
     let students = &all.students;
+    let out = match &options.out {
+        Some(out) => out,
+        // The student's folder is only read.
+        None if all.is_single => Path::new(""),
+        None => &options.submissions,
+    };
+    let files = &OWN_FILES[..OWN_FILES.len() - usize::from(students.len() > 1)];
+    let files: Vec<_> = files.iter().map(|name| out.join(name)).collect();
     let work = |students: &[Student<'_>]| students.iter().map(&answers).sum::<u32>();
     let mut scores = Scores {
         is_complete: false,
@@ -305,18 +388,29 @@ fn grade_class<'a>(
         notes: all.notes.clone(),
         students: Vec::new(),
     };
-    eprintln!(
-        "Grading the class. Students: {}, answers: {}.",
-        students.len(),
-        work(students)
-    );
+    if all.is_single {
+        eprintln!(
+            "Grading {} as one submission.",
+            options.submissions.display()
+        );
+    } else {
+        eprintln!(
+            "Grading the class. Students: {}, answers: {}.",
+            students.len(),
+            work(students)
+        );
+    }
     let began = Instant::now();
     for (number, student) in (1..).zip(students) {
         let score = grade_one(student)?;
         let (done, open) = (work(&students[..number]), work(&students[number..]));
         let left = began.elapsed() * open / done.max(1);
+        let not_graded = match score.not_graded {
+            0 => String::new(),
+            count => format!(", {count} not graded"),
+        };
         eprintln!(
-            "{number:3} of {}  {}: {} of {} claims hold{}",
+            "{number:3} of {}  {}: {} of {} claims hold{not_graded}{}",
             students.len(),
             table::shown(&score.name),
             score.held,
@@ -325,27 +419,33 @@ fn grade_class<'a>(
         );
         scores.students.push(score);
         scores.is_complete = number == students.len();
-        write(&options.out, &scores)?;
+        write(&files, &scores)?;
     }
     let seconds = began.elapsed().as_secs();
     eprintln!("It took {seconds} seconds.\n");
     table::show(&scores);
-    let [json, junit] = OWN_FILES.map(|name| options.out.join(name));
-    say!("\nWritten: {} and {}", json.display(), junit.display());
-    let mut tasks = scores.students.iter().flat_map(|score| &score.tasks);
-    Ok(!tasks.any(|task| task.state == State::NotGraded))
+    let names: Vec<_> = files.iter().map(|it| it.display().to_string()).collect();
+    say!("\nWritten: {}", names.join(", "));
+    Ok(scores.students.iter().all(|score| score.not_graded == 0))
 }
 
-/// Writes the scores so far. Called after each student, so that Ctrl-C loses nothing.
-fn write(out: &Path, scores: &Scores) -> Result<(), Failure> {
-    let json = serde_json::to_string_pretty(scores)
-        .map_err(|error| Failure::Failed(format!("cannot write the scores: {error}")))?;
-    let junit = junit::junit(scores, SystemTime::now())
-        .map_err(|error| Failure::Failed(format!("cannot write the scores: {error}")))?;
-    for (name, text) in OWN_FILES.iter().zip([json + "\n", junit]) {
-        progress::write(&out.join(name), &text)?;
-    }
-    Ok(())
+/// Writes the scores so far to `files`, which are in the order of `OWN_FILES`. Called after each
+/// student, so that Ctrl-C loses nothing.
+fn write(files: &[PathBuf], scores: &Scores) -> Result<(), Failure> {
+    let failed = |error: &dyn Error| Failure::Failed(format!("cannot write the scores: {error}"));
+    let json = serde_json::to_string_pretty(scores).map_err(|error| failed(&error))?;
+    let junit = junit::junit(scores, SystemTime::now()).map_err(|error| failed(&error))?;
+    let results = scores
+        .students
+        .first()
+        .map(|it| format!("{:#}\n", gradescope::results(it)));
+    let texts = [csv::csv(scores), json + "\n", junit]
+        .into_iter()
+        .chain(results);
+    files
+        .iter()
+        .zip(texts)
+        .try_for_each(|(file, text)| progress::write(file, text))
 }
 
 fn in_words(left: Duration) -> String {

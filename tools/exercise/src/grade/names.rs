@@ -13,6 +13,8 @@
 //! | a copy | `ready_loop - Copy.rs`, `Copy of ready_loop.rs`, `ready_loop copy 2.rs` |
 //! | an editor or a mail filter | `ready_loop.rs.txt`, `READY_LOOP.RS` |
 
+use std::path::Path;
+
 /// Extensions of archives.
 const ARCHIVES: [&str; 15] = [
     "7z", "bz2", "gz", "lz", "lzma", "rar", "tar", "tbz2", "tgz", "txz", "xz", "z", "zip", "zipx",
@@ -46,6 +48,12 @@ pub(crate) fn archive(name: &str) -> Option<&str> {
     is_archive.then(|| stem.strip_suffix(".tar").unwrap_or(stem))
 }
 
+/// Whether there is a folder with the name of this archive beside it.
+pub(crate) fn is_unpacked(path: &Path) -> bool {
+    let name = path.file_name().unwrap_or_default().to_string_lossy();
+    archive(&name).is_some_and(|folder| path.with_file_name(folder).is_dir())
+}
+
 /// Returns a file's name without its extension, if the file may contain code. Such a file ends in
 /// `.rs`, `.rs.txt` or `.txt`, or has no extension.
 pub(crate) fn code(name: &str) -> Option<&str> {
@@ -63,6 +71,47 @@ pub(crate) fn code(name: &str) -> Option<&str> {
     (stem.len() < name.len() || !name.contains('.')).then_some(stem)
 }
 
+/// Whether a file with this name is a report, a picture or the like, and so no part of a program.
+pub(crate) fn is_document(name: &str) -> bool {
+    const DOCUMENTS: [&str; 10] = [
+        "doc", "docx", "html", "jpg", "md", "odt", "pdf", "png", "svg", "txt",
+    ];
+    let ending = name.rsplit_once('.').map_or("", |it| it.1).to_lowercase();
+    is_litter(name) || archive(name).is_some() || DOCUMENTS.contains(&ending.as_str())
+}
+
+/// The name that a file had before it was numbered or copied, or got `.txt` appended.
+pub(crate) fn plain(name: &str) -> String {
+    let name = name.strip_prefix("Copy of ").unwrap_or(name);
+    let name = name
+        .strip_suffix(".txt")
+        .filter(|it| it.contains('.'))
+        .unwrap_or(name);
+    let Some((mut stem, ending)) = name.rsplit_once('.') else {
+        return name.to_owned();
+    };
+    loop {
+        let bare = stem.strip_suffix(')').unwrap_or(stem);
+        let unnumbered = bare.trim_end_matches(|it: char| it.is_ascii_digit());
+        let shorter = if unnumbered.len() < bare.len() {
+            unnumbered.strip_suffix(['-', '(', ' '])
+        } else {
+            stem.strip_suffix(" - Copy").or(stem.strip_suffix(" copy"))
+        };
+        match shorter.map(str::trim_end) {
+            Some(shorter) if !shorter.is_empty() => stem = shorter,
+            _ => return format!("{stem}.{}", ending.to_lowercase()),
+        }
+    }
+}
+
+/// Returns a key that sorts paths naturally: unnumbered names come first, and 2 comes before 10.
+pub(crate) fn numbered(path: &str) -> Vec<(u64, String)> {
+    let words = words(path).into_iter();
+    let words = words.map(|word| (word.parse().unwrap_or(0), word.to_lowercase()));
+    words.collect()
+}
+
 /// The student details that a learning platform adds to a file or folder name.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Sender<'a> {
@@ -71,6 +120,8 @@ pub(crate) struct Sender<'a> {
     pub(crate) key: &'a str,
     /// The student's name.
     pub(crate) name: &'a str,
+    /// The number or the user name by which the platform knows the student.
+    pub(crate) id: &'a str,
     /// The original name of the file. Empty for a folder, and for the text file that Blackboard
     /// adds to each submission.
     pub(crate) file: &'a str,
@@ -85,9 +136,14 @@ pub(crate) fn sender(name: &str) -> Option<Sender<'_>> {
 fn moodle(whole: &str) -> Option<Sender<'_>> {
     let (key, rest) = whole.split_once("_assignsubmission_")?;
     // The key is normally `NAME_NUMBER`, but Moodle's default group has no number.
-    let name = key.split_once('_').map_or(key, |(name, _)| name);
+    let (name, id) = key.rsplit_once('_').unwrap_or((key, key));
     let file = rest.split_once('_').map_or("", |(_, file)| file);
-    Some(Sender { key, name, file })
+    Some(Sender {
+        key,
+        name,
+        id,
+        file,
+    })
 }
 
 fn blackboard(whole: &str) -> Option<Sender<'_>> {
@@ -95,7 +151,12 @@ fn blackboard(whole: &str) -> Option<Sender<'_>> {
     let name = key.rsplit('_').next()?;
     let file = rest.split_once('_').map_or("", |(_, file)| file);
     rest.starts_with(|letter: char| letter.is_ascii_digit())
-        .then_some(Sender { key, name, file })
+        .then_some(Sender {
+            key,
+            name,
+            id: name,
+            file,
+        })
 }
 
 /// Canvas joins these parts: the student's name, `LATE` for a late submission, the student's id,
@@ -114,6 +175,7 @@ fn canvas(whole: &str) -> Option<Sender<'_>> {
             return is_name.then_some(Sender {
                 key,
                 name: name.strip_suffix("_LATE").unwrap_or(name),
+                id: key.get(id_start..)?,
                 file,
             });
         }
@@ -133,7 +195,12 @@ fn canvas_page(whole: &str) -> Option<Sender<'_>> {
     let name = name.strip_suffix("_LATE").unwrap_or(name);
     let file = &whole[key.len() + 1..];
     let is_id = id.parse::<u64>().is_ok() || name.ends_with("anon");
-    is_id.then_some(Sender { key, name, file })
+    is_id.then_some(Sender {
+        key,
+        name,
+        id,
+        file,
+    })
 }
 
 /// Splits a name into runs of letters and runs of digits.
@@ -243,7 +310,17 @@ mod tests {
                 "",
             ),
         ] {
-            assert_eq!(sender(whole), Some(Sender { key, name, file }), "{whole}");
+            let id = key.rsplit('_').next().unwrap();
+            assert_eq!(
+                sender(whole),
+                Some(Sender {
+                    key,
+                    name,
+                    id,
+                    file
+                }),
+                "{whole}"
+            );
         }
         for whole in [
             "anna",
@@ -285,6 +362,26 @@ mod tests {
         }
         for name in ["ready_loop.pdf", "ready_loop.rs.bak", "é.rś"] {
             assert_eq!(code(name), None, "{name}");
+        }
+    }
+
+    #[test]
+    fn a_file_gets_its_name_back() {
+        for name in [
+            "raft.py",
+            "raft-1.py",
+            "raft (1).py",
+            "raft(002).py",
+            "raft-1 (2).PY",
+            "raft - Copy (2).py",
+            "raft copy 2.py",
+            "Copy of raft.py",
+            "raft.py.txt",
+        ] {
+            assert_eq!(plain(name), "raft.py", "{name}");
+        }
+        for name in ["sha256.py", "log_2.go", "-1.py", "Makefile", "notes.txt"] {
+            assert_eq!(plain(name), name);
         }
     }
 

@@ -1,177 +1,290 @@
-//! Grades a class whose engines are programs in any language: `grade --run`.
+//! Grades an engine that is a program of its own, in any language.
+//!
+//! A submission may offer several ways to start it: the teacher's `--run`, its own `run.sh`, and
+//! the usual command of its language. The first that greets the grader is graded.
 
-use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::{self, Path, PathBuf};
 
-use tempfile::TempDir;
-
-use super::handed_in::{self, Entry, Student};
-use super::known::Likeness;
-use super::scores::{Score, State, TaskScore};
-use super::search::{Answer, read_answer};
-use super::stages::{self, LIMIT_FACTOR};
-use super::{GradeOptions, names};
+use super::engines::{self, Form, SCRIPT};
+use super::handed_in::Student;
+use super::project::{Library, Project};
+use super::scores::{State, TaskScore};
+use super::search::Answer;
+use super::{GradeOptions, errors};
 use crate::catalogue::Task;
-use crate::course::{LANGUAGES, Program};
+use crate::course::{Language, Program, quoted};
 use crate::failure::Failure;
-use crate::{code, progress};
+use crate::progress;
 
-/// Runs the program's command in each student's folder. Returns whether all could be graded.
-pub(crate) fn grade(
-    program: &Program,
-    stages: &[&Task],
-    options: &GradeOptions,
-) -> Result<bool, Failure> {
-    let (all, files) = handed_in::read_files(&options.submissions)?;
-    if all.students.is_empty()
-        || LANGUAGES
+/// The result for a submission whose engine, if it has one, is a program.
+pub(super) struct Graded {
+    pub(super) tasks: Vec<TaskScore>,
+    pub(super) notes: Vec<String>,
+}
+
+impl Graded {
+    pub(super) fn has_started(&self) -> bool {
+        self.tasks
             .iter()
-            .any(|it| options.submissions.join(it.file).exists())
-    {
-        return Err(Failure::Failed(format!(
-            "{} must contain a folder for each student, and no engine of its own. Unpack archives first",
-            options.submissions.display()
-        )));
+            .any(|it| it.state == State::Tried || it.has_verdicts())
     }
-    let stages = stages.iter().map(|stage| {
-        Ok(stages::with_claims(
-            stage,
-            program.checks(stage, options.seeds)?,
-        ))
-    });
-    let stages = stages.collect::<Result<Vec<_>, Failure>>()?;
-    let class = Class {
-        program,
-        stages,
-        options,
-    };
-    super::grade_class(
-        &all,
-        options,
-        |_| 1,
-        |student| match class.grade(student, &files[&student.id]) {
-            Err(Failure::Failed(why)) => {
-                let mut score = class.untried(student, State::NotGraded, Some(&why));
-                score.notes.push(why);
-                Ok(score)
-            }
-            other => other,
-        },
-    )
+
+    /// How many claims could still hold, and how many do. Compared in this order, work that was not
+    /// graded never loses to a lower mark.
+    fn merit(&self) -> (usize, usize) {
+        let held: usize = self.tasks.iter().map(|it| it.held).sum();
+        let open: usize = self.tasks.iter().map(TaskScore::not_graded).sum();
+        (held + open, held)
+    }
 }
 
-struct Class<'a> {
-    program: &'a Program,
-    /// The stages to grade, with their claims filled in. There is at least one.
-    stages: Vec<Task>,
-    options: &'a GradeOptions,
+/// A way to start an engine.
+struct Way<'a> {
+    folder: PathBuf,
+    command: String,
+    /// `None` for a command that names no file of the submission.
+    answer: Option<&'a Answer<'a>>,
 }
 
-impl Class<'_> {
-    fn grade(&self, student: &Student<'_>, sent: &[Entry]) -> Result<Score, Failure> {
-        let (own_folder, entries) = self.descend(sent.to_vec())?;
-        if entries.is_empty() {
-            return Ok(self.untried(student, State::Missing, None));
+pub(super) struct Programs<'a> {
+    pub(super) grader: &'a Program,
+    /// The stages to grade, with their claims filled in.
+    pub(super) stages: &'a [Task],
+    pub(super) options: &'a GradeOptions,
+}
+
+impl Programs<'_> {
+    /// Returns `None` if there is no way to start the submission.
+    pub(super) fn grade(&self, student: &Student<'_>) -> Result<Option<Graded>, Failure> {
+        let begun = student.engines().filter(|it| it.is_begun());
+        let (rust, answers): (Vec<_>, Vec<_>) = begun.partition(|it| matches!(it.form, Form::Rust));
+        // A command such as `make run` fits any project, but `node raft.js` only one with that file.
+        let run = self.options.run.as_deref();
+        let is_general =
+            run.is_some_and(|run| !engines::named_files(run).iter().any(engines::is_source));
+        let is_compiled_in =
+            |it: &&Answer<'_>| it.text.as_ref().is_ok_and(|it| it.contains("course_api"));
+        let tries_top = is_general && !rust.iter().any(is_compiled_in);
+        if answers.is_empty() && !tries_top {
+            return Ok(None);
         }
-        let has = |name: &str| {
-            entries
-                .iter()
-                .any(|it| Path::new(name).starts_with(&it.name))
+        let attempt = |library| {
+            let mut project = Project::copy(&student.entries, run.unwrap_or_default())?;
+            let ways = self.ways(&mut project, &answers, tries_top, library)?;
+            let graded = self.try_ways(&project, &ways, student)?;
+            Ok::<_, Failure>((graded, project.has_other_library))
         };
-        let language = LANGUAGES.iter().find(|it| has(it.file));
-        let library = language.map_or(&[][..], |it| it.library);
-        let is_flat = entries.iter().all(|it| !it.is_folder);
-        let lacks_library = is_flat && !library.iter().all(|(name, _)| has(name));
-        let scratch;
-        let folder = match own_folder.as_deref().filter(|_| !lacks_library) {
-            Some(folder) => folder,
-            None => {
-                scratch = assemble(library, &entries)?;
-                scratch.path()
+        let (theirs, has_other_library) = attempt(Library::Keep)?;
+        let claims: usize = self.stages.iter().map(|it| it.about.claims.len()).sum();
+        if !has_other_library || theirs.as_ref().is_some_and(|it| it.merit().1 == claims) {
+            return Ok(theirs);
+        }
+        // The library may be outdated, or the student may have added to it.
+        Ok(match (theirs, attempt(Library::Replace)?.0) {
+            (Some(theirs), Some(mut ours)) if ours.merit() > theirs.merit() => {
+                let note = "graded with the current library of the starter, in place of its own";
+                ours.notes.push(note.to_owned());
+                Some(ours)
             }
-        };
-        let file = PathBuf::from(language.map_or(".", |it| it.file));
-        let text = read_answer(&folder.join(&file));
-        // Even an untouched starter is run, because the command may name another file.
-        let likeness = match (language, &text) {
-            (Some(it), Ok(text)) if code::is_copy(text, it.solution) => Likeness::Solution,
-            _ => Likeness::Neither,
-        };
-        if let Some(why) = self.program.try_start(folder)? {
-            let mut score = self.untried(student, State::Broken, Some(&why));
-            score.notes.push(
-                match entries.iter().find(|it| names::archive(&it.name).is_some()) {
-                    Some(it) => format!("{} is an archive. Unpack it and grade again", it.name),
-                    None => format!(
-                        "the engine does not start: {}",
-                        why.lines().next().unwrap_or_default().trim()
-                    ),
+            (theirs, _) => theirs,
+        })
+    }
+
+    fn ways<'w>(
+        &self,
+        project: &mut Project<'_>,
+        answers: &[&'w Answer<'w>],
+        tries_top: bool,
+        library: Library,
+    ) -> Result<Vec<Way<'w>>, Failure> {
+        let run = self.options.run.as_deref().unwrap_or_default();
+        let mut ways = Vec::new();
+        // If two answers need the same name, the one that is tried first is installed last.
+        for answer in answers.iter().rev() {
+            let (folder, name) = project.install(answer, library)?;
+            let command = match answer.form {
+                Form::Named(_) => run.to_owned(),
+                Form::Source { language, .. } => {
+                    let has_file = engines::words(run).any(|word| word == language.file);
+                    let usual = if has_file { run } else { language.command };
+                    usual.replace(language.file, &name.to_string_lossy())
+                }
+                Form::Script | Form::Rust => {
+                    let first = answer.text.as_deref().ok().and_then(|it| it.lines().next());
+                    let is_bash =
+                        first.is_some_and(|it| it.starts_with("#!") && it.contains("bash"));
+                    format!("{} {SCRIPT}", if is_bash { "bash" } else { "sh" })
+                }
+            };
+            let answer = Some(*answer);
+            ways.insert(
+                0,
+                Way {
+                    folder,
+                    command,
+                    answer,
                 },
             );
-            return Ok(score);
         }
-        let answer = Answer {
-            task: &self.stages[0],
-            file,
-            text,
-            likeness,
-        };
-        let secret = self.options.secret.as_deref().unwrap_or_default();
-        let limit = self.options.limit * LIMIT_FACTOR;
-        let scores = self.stages.iter().map(|stage| {
-            stages::score(
-                stage,
-                &answer,
-                self.program
-                    .scores(folder, stage, self.options.seeds, secret, limit),
-            )
-        });
-        Ok(Score::new(student, scores.collect::<Result<_, _>>()?))
+        if tries_top && !answers.iter().any(|it| matches!(it.form, Form::Named(_))) {
+            let mut folders = vec![project.top(run)?];
+            folders.extend(ways.iter().map(|it| it.folder.clone()));
+            folders.dedup();
+            let general = folders.into_iter().map(|folder| Way {
+                folder,
+                command: run.to_owned(),
+                answer: None,
+            });
+            ways.splice(0..0, general);
+        }
+        for way in &mut ways {
+            way.command = with_outside_paths(&way.command, project, &way.folder);
+        }
+        Ok(ways)
     }
 
-    /// Enters the folders that archives put around a project, except one that the command names.
-    /// Returns the project's folder, if it has one of its own, and its contents.
-    fn descend(&self, mut entries: Vec<Entry>) -> Result<(Option<PathBuf>, Vec<Entry>), Failure> {
-        let mut folder = None;
-        loop {
-            let mut unpacked = entries
+    fn try_ways(
+        &self,
+        project: &Project<'_>,
+        ways: &[Way<'_>],
+        student: &Student<'_>,
+    ) -> Result<Option<Graded>, Failure> {
+        let mut failed: Vec<(&Way<'_>, String)> = Vec::new();
+        for way in ways {
+            let same = failed
                 .iter()
-                .filter(|it| it.is_folder || names::archive(&it.name).is_none());
-            let is_named = |it: &Entry| {
-                self.program
-                    .command
-                    .split([' ', '/', '\\'])
-                    .any(|word| word == it.name)
+                .find(|(it, _)| (&it.folder, &it.command) == (&way.folder, &way.command));
+            let errors = match same {
+                Some((_, errors)) => Some(errors.clone()),
+                None => self
+                    .grader
+                    .with_command(&way.command)
+                    .try_start(&way.folder)?,
             };
-            match (unpacked.next(), unpacked.next()) {
-                (Some(only), None) if only.is_folder && (folder.is_none() || !is_named(only)) => {
-                    entries = handed_in::entries(folder.insert(only.path.clone()))?;
-                    entries.retain(|it| it.name != "__pycache__");
-                }
-                _ => return Ok((folder, entries)),
+            let Some(errors) = errors else {
+                return self.score(way, ways, student).map(Some);
+            };
+            // Tracebacks name files in the copy.
+            let inside = format!("{}{}", way.folder.display(), path::MAIN_SEPARATOR);
+            let errors = errors.replace(&inside, "");
+            failed.push((way, errors.replace(&*project.root().to_string_lossy(), ".")));
+        }
+        if failed.iter().any(|(way, _)| way.answer.is_some()) {
+            failed.retain(|(way, _)| way.answer.is_some());
+        } else if student.sources.is_empty() {
+            return Ok(None);
+        }
+        let untried = |way: &Way<'_>, state, why: &str, notes| {
+            let task = |stage| TaskScore::untried(stage, way.answer, state, Some(why.to_owned()));
+            let tasks = self.stages.iter().map(task).collect();
+            Some(Graded { tasks, notes })
+        };
+        for (way, errors) in &failed {
+            if let Some(why) = self.lack_of_machine(way, errors)? {
+                return Ok(untried(way, State::NotGraded, &why, Vec::new()));
             }
         }
+        Ok(failed.first().and_then(|(way, errors)| {
+            let note = format!("the engine does not start: {}", errors::quote(errors));
+            untried(way, State::Broken, errors, vec![note])
+        }))
     }
 
-    fn untried(&self, student: &Student<'_>, state: State, why: Option<&str>) -> Score {
-        let untried = |stage| TaskScore::untried(stage, None, state, why.map(str::to_owned));
-        Score::new(student, self.stages.iter().map(untried).collect())
+    /// Returns what this machine lacks, if that may be why an engine does not start.
+    fn lack_of_machine(&self, way: &Way<'_>, errors: &str) -> Result<Option<String>, Failure> {
+        let command = &way.command;
+        if let Some(line) = errors::missing_program(errors) {
+            return Ok(Some(format!(
+                "`{command}` needs a program that this machine lacks: {line}"
+            )));
+        }
+        let Some(language) = way.answer.and_then(|it| it.form.language()) else {
+            return Ok(None);
+        };
+        Ok(self.start_solution(language)?.map(|errors| {
+            let (usual, line) = (language.command, errors::quote(&errors));
+            format!("`{usual}` does not start even the book's solution on this machine: {line}")
+        }))
+    }
+
+    fn start_solution(&self, language: &Language) -> Result<Option<String>, Failure> {
+        let empty = Project::copy(&[], "")?;
+        for (name, text) in language
+            .library
+            .iter()
+            .chain([&(language.file, language.solution)])
+        {
+            progress::write(&empty.root().join(name), text)?;
+        }
+        self.grader
+            .with_command(language.command)
+            .try_start(empty.root())
+    }
+
+    fn score(
+        &self,
+        way: &Way<'_>,
+        ways: &[Way<'_>],
+        student: &Student<'_>,
+    ) -> Result<Graded, Failure> {
+        let program = self.grader.with_command(&way.command);
+        // The engine's own file tells whether it is a copy, which a script does not.
+        let inside = ways
+            .iter()
+            .rev()
+            .filter(|it| it.folder.starts_with(&way.folder));
+        let source = inside
+            .filter_map(|it| it.answer)
+            .find(|it| it.form.language().is_some());
+        let answer = way
+            .answer
+            .filter(|it| !matches!(it.form, Form::Script))
+            .or(source)
+            .or(way.answer);
+        let mut tasks = Vec::new();
+        for stage in self.stages {
+            let scored = program.scores(&way.folder, stage, &self.options.trial());
+            tasks.push(TaskScore::of_stage(stage, answer, scored)?);
+        }
+        let mut notes = Vec::new();
+        let is_used = |it: &&Answer<'_>| {
+            [answer, way.answer]
+                .iter()
+                .flatten()
+                .any(|used| used.path == it.path)
+        };
+        let unused = student.engines().filter(|it| it.is_begun() && !is_used(it));
+        let mut unused: Vec<_> = unused.map(|it| it.file.display().to_string()).collect();
+        unused.dedup();
+        let is_as_told = self.options.run.is_none()
+            || way
+                .answer
+                .is_none_or(|it| matches!(it.form, Form::Named(_)));
+        if !unused.is_empty() {
+            notes.push(format!(
+                "graded with `{}`; also found: {}",
+                way.command,
+                unused.join(", ")
+            ));
+        } else if !is_as_told {
+            notes.push(format!(
+                "graded with `{}`, because --run does not fit",
+                way.command
+            ));
+        }
+        Ok(Graded { tasks, notes })
     }
 }
 
-/// Puts single files into a temporary folder, together with the starter's library.
-fn assemble(library: &[(&str, &str)], entries: &[Entry]) -> Result<TempDir, Failure> {
-    let folder = TempDir::with_prefix("raft-grader-")
-        .map_err(|error| Failure::Failed(format!("cannot make a temporary folder: {error}")))?;
-    for (name, content) in library {
-        progress::write(&folder.path().join(name), content)?;
-    }
-    for file in entries
-        .iter()
-        .filter(|it| it.path.is_file() && !it.path.is_symlink())
-    {
-        fs::copy(&file.path, folder.path().join(&file.name))
-            .map_err(|error| Failure::file("copy", &file.path, &error))?;
-    }
-    Ok(folder)
+/// Makes the paths absolute that lead from the student's folder to the teacher's files.
+fn with_outside_paths(command: &str, project: &Project<'_>, folder: &Path) -> String {
+    let words = command.split(' ').map(|word| {
+        let is_outside = word.starts_with("../") && !folder.join(word).exists();
+        let original = project.original_of(folder).filter(|_| is_outside);
+        match original.and_then(|it| it.join(word).canonicalize().ok()) {
+            Some(path) => quoted(&path.to_string_lossy()),
+            None => word.to_owned(),
+        }
+    });
+    words.collect::<Vec<_>>().join(" ")
 }

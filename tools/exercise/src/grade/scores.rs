@@ -13,7 +13,8 @@ use super::search::Answer;
 use super::witness::Trial;
 use crate::catalogue::{Claim, Task, Wrong};
 use crate::claims::Outcome;
-use crate::course::Check;
+use crate::course::{Scored, Verdict};
+use crate::failure::Failure;
 
 /// The maximum length of an explanation. The rest is cut off.
 const MAX_CHARACTERS: usize = 4000;
@@ -35,8 +36,12 @@ pub(crate) struct Score {
     pub(crate) student: String,
     /// The student's name, without anything added by a learning platform.
     pub(crate) name: String,
+    /// The learning platform's id for the student, or else the name of the folder.
+    pub(crate) id: String,
     /// The number of claims that hold.
     pub(crate) held: usize,
+    /// The number of claims without a verdict. Unless it is 0, `held` is not a mark.
+    pub(crate) not_graded: usize,
     /// The total number of claims.
     pub(crate) claims: usize,
     /// The percentage of claims that hold, rounded down.
@@ -59,7 +64,7 @@ pub(crate) struct TaskScore {
     pub(crate) is_the_solution: bool,
     pub(crate) held: usize,
     pub(crate) claims: Vec<ClaimScore>,
-    /// Why no claim was tested: the compiler's errors, for example.
+    /// Why claims were not tested: the compiler's errors, for example.
     pub(crate) why: Option<String>,
 }
 
@@ -72,8 +77,20 @@ pub(crate) enum State {
     /// The answer could not be read, or does not compile.
     Broken,
     Tried,
-    /// Grading failed because of a problem with the machine, not with the answer.
+    /// Some or all claims have no verdict, for a reason that says nothing about the answer.
     NotGraded,
+}
+
+impl State {
+    pub(super) fn words(self) -> &'static str {
+        match self {
+            State::Missing => "not handed in",
+            State::NotBegun => "not started",
+            State::Broken => "does not compile or start",
+            State::Tried => "graded",
+            State::NotGraded => "not graded",
+        }
+    }
 }
 
 #[derive(Debug, Serialize)]
@@ -83,6 +100,8 @@ pub(crate) struct ClaimScore {
     /// The description of the claim.
     pub(crate) claim: String,
     pub(crate) holds: bool,
+    /// False if it is not known whether the claim holds.
+    pub(crate) is_graded: bool,
     /// The duration of the test.
     pub(crate) seconds: f64,
     pub(crate) why: Option<String>,
@@ -92,18 +111,64 @@ pub(crate) struct ClaimScore {
 }
 
 impl Score {
-    pub(crate) fn new(student: &Student<'_>, tasks: Vec<TaskScore>) -> Self {
+    pub(crate) fn new(
+        student: &Student<'_>,
+        mut tasks: Vec<TaskScore>,
+        notes: Vec<String>,
+    ) -> Self {
+        // An answer that was not found may still have been handed in.
+        for task in &mut tasks {
+            if let Some(obstacle) = student.obstacles.first()
+                && matches!(task.state, State::Missing | State::NotBegun)
+            {
+                task.leave_open(obstacle);
+            }
+        }
         let held = tasks.iter().map(|task| task.held).sum();
         let claims = tasks.iter().map(|task| task.claims.len()).sum();
         Score {
             student: student.id.clone(),
             name: student.name.clone(),
+            id: student.platform_id.clone(),
             held,
+            not_graded: tasks.iter().map(TaskScore::not_graded).sum(),
             claims,
             percent: held * 100 / claims.max(1),
             tasks,
-            notes: student.notes.clone(),
+            notes: [student.notes.clone(), notes].concat(),
         }
+    }
+
+    /// Everything that the teacher should check: work that was not graded, copies, and the notes.
+    pub(super) fn remarks(&self) -> Vec<String> {
+        let mut reasons: Vec<(&str, Vec<&str>)> = Vec::new();
+        for task in self.tasks.iter().filter(|it| it.state == State::NotGraded) {
+            let why = task.why.as_deref().unwrap_or_default();
+            match reasons.iter_mut().find(|it| it.0 == why) {
+                Some((_, tasks)) => tasks.push(&task.task),
+                None => reasons.push((why, vec![&task.task])),
+            }
+        }
+        let mut remarks = Vec::new();
+        for (why, tasks) in &reasons {
+            let start: Vec<_> = why.lines().take(2).collect();
+            remarks.push(format!(
+                "not graded in {}: {}",
+                tasks.join(", "),
+                start.join(" ")
+            ));
+        }
+        let copied = self.tasks.iter().filter(|task| task.is_the_solution);
+        let copied: Vec<_> = copied.map(|task| task.task.as_str()).collect();
+        if !copied.is_empty() {
+            remarks.push(format!(
+                "copied from the book's solution: {}",
+                copied.join(", ")
+            ));
+        }
+        let is_new = |note: &&String| reasons.iter().all(|it| it.0 != *note);
+        remarks.extend(self.notes.iter().filter(is_new).cloned());
+        remarks
     }
 }
 
@@ -116,7 +181,11 @@ impl TaskScore {
         why: Option<String>,
     ) -> Self {
         let claims = task.about.claims.iter();
-        Self::of(task, answer, state, claims.map(ClaimScore::untried), why)
+        let mut score = Self::of(task, answer, state, claims.map(ClaimScore::untried), why);
+        for claim in &mut score.claims {
+            claim.is_graded = state != State::NotGraded;
+        }
+        score
     }
 
     pub(crate) fn tried(task: &Task, answer: &Answer<'_>, trials: &[Trial<'_>]) -> Self {
@@ -125,16 +194,63 @@ impl TaskScore {
     }
 
     /// A stage of the course, with the grader's results.
-    pub(crate) fn of_stage(stage: &Task, answer: &Answer<'_>, checks: Vec<Check>) -> Self {
-        let claims = checks.into_iter().map(|check| ClaimScore {
-            test: check.name,
-            claim: check.claim,
-            holds: check.why.is_none(),
-            seconds: check.seconds,
-            why: check.why.as_deref().map(shortened),
-            misconception: check.mistake,
+    pub(crate) fn of_stage(
+        stage: &Task,
+        answer: Option<&Answer<'_>>,
+        scored: Result<Scored, Failure>,
+    ) -> Result<Self, Failure> {
+        let (checks, why_not_all) = match scored {
+            Ok(scored) => (scored.checks, scored.why_not_all),
+            Err(Failure::Failed(why)) => (Vec::new(), why),
+            Err(other) => return Err(other),
+        };
+        let claims = stage.about.claims.iter().map(|claim| {
+            let mut score = ClaimScore::untried(claim);
+            let Some(check) = checks.iter().find(|it| it.name == claim.test) else {
+                score.leave_open(&why_not_all);
+                return score;
+            };
+            score.seconds = check.seconds;
+            match &check.verdict {
+                Verdict::Holds => score.holds = true,
+                Verdict::NotGraded(why) => score.leave_open(why),
+                Verdict::Fails(why) => {
+                    score.why = Some(shortened(why));
+                    score.misconception.clone_from(&check.mistake);
+                }
+            }
+            score
         });
-        Self::of(stage, Some(answer), State::Tried, claims, None)
+        Ok(Self::of(stage, answer, State::Tried, claims, None))
+    }
+
+    /// The number of claims without a verdict.
+    pub(super) fn not_graded(&self) -> usize {
+        self.claims.iter().filter(|claim| !claim.is_graded).count()
+    }
+
+    /// Whether a claim was tested to its end.
+    pub(super) fn has_verdicts(&self) -> bool {
+        matches!(self.state, State::Tried | State::NotGraded)
+            && self.not_graded() < self.claims.len()
+    }
+
+    /// Takes the claims' results. If one of them has no verdict, the task is not graded.
+    pub(super) fn set_claims(&mut self, claims: Vec<ClaimScore>) {
+        if let Some(open) = claims.iter().find(|claim| !claim.is_graded) {
+            self.state = State::NotGraded;
+            self.why.clone_from(&open.why);
+        }
+        self.held = claims.iter().filter(|claim| claim.holds).count();
+        self.claims = claims;
+    }
+
+    /// Records that no claim could be tested.
+    pub(super) fn leave_open(&mut self, why: &str) {
+        (self.state, self.why) = (State::NotGraded, Some(shortened(why)));
+        for claim in &mut self.claims {
+            claim.is_graded = false;
+        }
     }
 
     fn of(
@@ -144,17 +260,18 @@ impl TaskScore {
         claims: impl Iterator<Item = ClaimScore>,
         why: Option<String>,
     ) -> Self {
-        let claims: Vec<_> = claims.collect();
-        TaskScore {
+        let mut score = TaskScore {
             task: task.id(),
             title: task.about.title.clone(),
             state,
             file: answer.map(|answer| answer.file.clone()),
             is_the_solution: answer.is_some_and(|it| it.likeness == Likeness::Solution),
-            held: claims.iter().filter(|claim| claim.holds).count(),
-            claims,
+            held: 0,
+            claims: Vec::new(),
             why: why.map(|why| shortened(&why)),
-        }
+        };
+        score.set_claims(claims.collect());
+        score
     }
 }
 
@@ -164,10 +281,15 @@ impl ClaimScore {
             test: claim.test.clone(),
             claim: claim.says.clone(),
             holds: false,
+            is_graded: true,
             seconds: 0.0,
             why: None,
             misconception: None,
         }
+    }
+
+    fn leave_open(&mut self, why: &str) {
+        (self.is_graded, self.why) = (false, Some(shortened(why)));
     }
 }
 
@@ -175,6 +297,7 @@ pub(super) fn judged(known: &[Wrong], trial: &Trial<'_>) -> ClaimScore {
     let claim = trial.claim;
     let score = ClaimScore {
         holds: trial.outcome == Outcome::Holds,
+        is_graded: !matches!(trial.outcome, Outcome::NotGraded(_)),
         // Round to hundredths of a second: further digits would only be timing noise.
         seconds: (trial.took.as_secs_f64() * 100.0).round() / 100.0,
         ..ClaimScore::untried(claim)
@@ -191,12 +314,12 @@ pub(super) fn judged(known: &[Wrong], trial: &Trial<'_>) -> ClaimScore {
     }
 }
 
-/// Why a claim failed, if it did.
+/// Why a claim does not hold, if so.
 pub(crate) fn reason(outcome: &Outcome) -> Option<String> {
     let why = match outcome {
         Outcome::Holds => return None,
         Outcome::Open(what) => format!("not implemented yet: {what}"),
-        Outcome::Fails { why, .. } | Outcome::Died(why) => why.clone(),
+        Outcome::Fails { why, .. } | Outcome::Died(why) | Outcome::NotGraded(why) => why.clone(),
         Outcome::TooLong => "it was stopped at the time limit".to_owned(),
         Outcome::NotTried => "it was not tested".to_owned(),
     };

@@ -1,16 +1,17 @@
 //! Finds the answers in one student's submission. A submission can be the whole repository, its
-//! folder `exercises`, a chapter's folder, or single files.
+//! folder `exercises`, a chapter's folder, a project in any language, or single files.
 //!
 //! The rules: symbolic links are not followed, files that are too large to be an answer are not
 //! read, and notes tell the teacher about files that were not graded.
 
 use std::collections::BTreeSet;
-use std::fmt::Write as _;
 use std::fs;
 use std::path::{Path, PathBuf};
 
 use toml::Table;
 
+use super::engines::{self, Form};
+use super::handed_in::Student;
 use super::known::{self, Known, Label, Likeness};
 use super::names;
 use crate::catalogue::{FOLDER, Task};
@@ -18,17 +19,24 @@ use crate::code;
 use crate::text;
 
 /// The maximum size of an answer, in bytes.
-const MAX_BYTES: u64 = 1 << 20;
+pub(super) const MAX_BYTES: u64 = 1 << 20;
 /// The maximum depth of the search, and the maximum number of files and folders that it visits.
 const MAX_DEPTH: usize = 16;
-const MAX_ENTRIES: usize = 50_000;
+pub(super) const MAX_ENTRIES: usize = 50_000;
 /// Inside a crate, these folders contain files that came with the repository, not answers.
-const NOT_ANSWERS: [&str; 10] = [
-    "tests", "tasks", "benches", "examples", "stages", "api", "grader", "host", "python", "go",
+const NOT_ANSWERS: [&str; 8] = [
+    "tests", "tasks", "benches", "examples", "stages", "api", "grader", "host",
 ];
 /// Folders with generated files, and the repository's sample class.
-pub(super) const SKIPPED: [&str; 4] = ["target", "vendor", "node_modules", "sample-class"];
-/// The maximum number of file names in the note about unrecognized files.
+pub(super) const SKIPPED: [&str; 6] = [
+    "target",
+    "vendor",
+    "node_modules",
+    "site-packages",
+    "__pycache__",
+    "sample-class",
+];
+/// The maximum number of file names in a note.
 const MAX_NAMES: usize = 5;
 
 /// A file that answers a task.
@@ -38,6 +46,9 @@ pub(crate) struct Answer<'a> {
     /// The file's path below the student's folder. If the student's files are not in a single
     /// folder, the path is relative to the folder with all submissions.
     pub(crate) file: PathBuf,
+    /// The path by which the file can be opened.
+    pub(crate) path: PathBuf,
+    pub(crate) form: Form,
     /// The content, or why it cannot be graded.
     pub(crate) text: Result<String, String>,
     pub(crate) likeness: Likeness,
@@ -56,8 +67,14 @@ pub(crate) struct Search<'a, 'b> {
     base: &'b Path,
     /// Files of the exercises' crates that are not answers, such as `lib.rs`.
     support: &'b BTreeSet<String>,
+    /// The files that `--run` names.
+    named: &'b [PathBuf],
     found: Vec<Answer<'a>>,
     notes: Vec<String>,
+    /// The notes on places that may hide an answer.
+    obstacles: Vec<String>,
+    /// Code that may be an engine, but does not say how to start it.
+    sources: Vec<String>,
     /// Files that are neither answers nor part of a crate.
     others: Vec<String>,
     entries: usize,
@@ -68,12 +85,16 @@ impl<'a, 'b> Search<'a, 'b> {
         known: &'b [Known<'a>],
         base: &'b Path,
         support: &'b BTreeSet<String>,
+        named: &'b [PathBuf],
     ) -> Self {
         Search {
             known,
             base,
             support,
+            named,
             found: Vec::new(),
+            obstacles: Vec::new(),
+            sources: Vec::new(),
             notes: Vec::new(),
             others: Vec::new(),
             entries: 0,
@@ -90,45 +111,64 @@ impl<'a, 'b> Search<'a, 'b> {
                 .filter(|_| parts.next().is_some())
                 .map(|it| it.as_os_str().to_owned())
         };
-        let firsts = self.found.iter().map(|it| (it.task.key(), folder(it)));
+        let begun = self.found.iter().filter(|it| it.is_begun());
+        let firsts = begun.map(|it| (it.task.key(), folder(it)));
         let mut firsts: Vec<_> = firsts.filter(|it| it.1.is_some()).collect();
         firsts.sort();
         firsts.dedup();
         firsts.windows(2).any(|pair| pair[0].0 == pair[1].0)
     }
 
-    /// Returns at most one answer for each task, in the tasks' order, and the notes.
-    pub(crate) fn finish(mut self) -> (Vec<Answer<'a>>, Vec<String>) {
-        self.note_others();
-        let mut answers = Vec::new();
-        for Known { task, .. } in self.known {
-            let is_its = |answer: &mut Answer<'_>| answer.task.key() == task.key();
-            let versions = self.found.extract_if(.., is_its).collect();
-            answers.extend(choose(task, versions, &mut self.notes));
-        }
-        (answers, self.notes)
+    /// Whether there are answers, and all of them are directly in the folder.
+    pub(crate) fn is_flat(&self) -> bool {
+        let is_at_top = |it: &Answer<'_>| it.file.components().count() == 1;
+        self.found.iter().any(is_at_top)
+            && self.found.iter().all(|it| is_at_top(it) || !it.is_begun())
     }
 
-    fn note_others(&mut self) {
-        if self.others.is_empty() {
-            return;
+    /// Gives the student the answers and the notes. `has_command` says whether there is a `--run`.
+    pub(crate) fn finish(mut self, student: &mut Student<'a>, has_command: bool) {
+        // The other files of a project belong to its engine.
+        let is_project = has_command && !self.sources.is_empty()
+            || self
+                .found
+                .iter()
+                .any(|it| !matches!(it.form, Form::Rust) && it.is_begun());
+        if !self.others.is_empty() && !is_project {
+            self.others.sort();
+            self.notes.push(format!(
+                "not recognized as an answer: {}",
+                listed(&self.others)
+            ));
         }
-        self.others.sort();
-        let more = self.others.len().saturating_sub(MAX_NAMES);
-        self.others.truncate(MAX_NAMES);
-        let mut note = format!("not recognized as an answer: {}", self.others.join(", "));
-        if more > 0 {
-            // Writing to a String cannot fail.
-            let _ = write!(note, " and {more} more");
+        self.found.sort_by_key(|it| it.form.rank());
+        for Known { task, .. } in self.known {
+            let is_its = |answer: &Answer<'_>| answer.task.key() == task.key();
+            while let Some(rank) = self
+                .found
+                .iter()
+                .find(|it| is_its(it))
+                .map(|it| it.form.rank())
+            {
+                let versions = self
+                    .found
+                    .extract_if(.., |it| is_its(it) && it.form.rank() == rank);
+                student
+                    .answers
+                    .extend(choose(task, versions.collect(), &mut self.notes));
+            }
         }
-        self.notes.push(note);
+        self.notes.dedup();
+        student.notes = self.notes;
+        student.obstacles = self.obstacles;
+        student.sources = self.sources;
     }
 
     /// Searches a folder. `chapter` is the chapter suggested by the names of the parent folders.
     pub(crate) fn look_into(&mut self, folder: &Path, chapter: Option<u32>, depth: usize) {
         let entries = match fs::read_dir(folder) {
             Ok(entries) => entries.flatten(),
-            Err(error) => return self.note(folder, &format!("cannot be read: {error}")),
+            Err(error) => return self.obstacle(folder, &format!("cannot be read: {error}")),
         };
         let mut entries: Vec<_> = entries.collect();
         entries.sort_by_key(fs::DirEntry::file_name);
@@ -144,7 +184,7 @@ impl<'a, 'b> Search<'a, 'b> {
                         "and everything after it was skipped: there are more than \
                          {MAX_ENTRIES} files"
                     );
-                    self.note(&entry.path(), &what);
+                    self.obstacle(&entry.path(), &what);
                 }
                 return;
             }
@@ -165,7 +205,7 @@ impl<'a, 'b> Search<'a, 'b> {
                     continue;
                 }
                 if depth == MAX_DEPTH {
-                    self.note(&path, "was not searched, because it is nested too deeply");
+                    self.obstacle(&path, "was not searched, because it is nested too deeply");
                     continue;
                 }
                 let chapter = self.known_chapter(names::chapter(&name)).or(chapter);
@@ -173,7 +213,7 @@ impl<'a, 'b> Search<'a, 'b> {
             } else if kind.is_file() {
                 self.look_at(&path, &name, chapter, is_crate);
             } else {
-                self.note(
+                self.obstacle(
                     &path,
                     "was not graded, because it is a link, not a regular file",
                 );
@@ -189,10 +229,16 @@ impl<'a, 'b> Search<'a, 'b> {
         chapter: Option<u32>,
         is_in_crate: bool,
     ) {
-        if let Some(folder) = names::archive(name) {
-            if !path.with_file_name(folder).is_dir() {
-                self.note(path, "is an archive. Unpack it and grade again");
+        if names::archive(name).is_some() {
+            if !names::is_unpacked(path) {
+                self.obstacle(path, "is an archive. Unpack it and grade again");
             }
+            return;
+        }
+        if let Err(error) = fs::File::open(path) {
+            return self.obstacle(path, &format!("cannot be read: {error}"));
+        }
+        if self.look_for_engine(path, name) {
             return;
         }
         let Some(stem) = names::code(name) else {
@@ -215,6 +261,9 @@ impl<'a, 'b> Search<'a, 'b> {
         let text = read_answer(path);
         let content = text.as_deref().unwrap_or_default();
         let Some(it) = known::recognize(self.known, label, content) else {
+            if label.is_rust && engines::speaks(content) {
+                self.sources.push(self.below(path).display().to_string());
+            }
             let is_support = self.support.contains(name) || is_in_crate && !label.is_rust;
             if !is_support {
                 self.note_unknown(path, label, text.err());
@@ -237,9 +286,53 @@ impl<'a, 'b> Search<'a, 'b> {
         self.found.push(Answer {
             task,
             file: self.below(path),
+            path: path.to_owned(),
+            form: Form::Rust,
             text,
             likeness,
         });
+    }
+
+    /// Returns whether the file belongs to an engine that is a program of its own.
+    fn look_for_engine(&mut self, path: &Path, name: &str) -> bool {
+        let Some(Known { task, .. }) = self.known.iter().find(|it| it.task.is_stage()) else {
+            return false;
+        };
+        let plain = names::plain(name);
+        let is_source =
+            engines::is_source(&plain) && names::code(name).is_none_or(|stem| stem.contains('.'));
+        // An interpreter may accept another encoding, so it has the last word.
+        let lossy = || {
+            let is_small = fs::metadata(path).is_ok_and(|it| it.len() <= MAX_BYTES);
+            let bytes = is_small.then(|| fs::read(path).ok()).flatten();
+            String::from_utf8_lossy(&bytes.unwrap_or_default()).into_owned()
+        };
+        let text = if is_source {
+            read_answer(path).unwrap_or_else(|_| lossy())
+        } else {
+            String::new()
+        };
+        let (forms, likeness) = engines::recognize(path, name, &text, self.named);
+        let is_of_starter = likeness != Likeness::Neither || engines::is_library(&plain);
+        if forms.is_empty() && is_source && !is_of_starter {
+            self.sources.push(self.below(path).display().to_string());
+        }
+        let is_taken = is_source && (!forms.is_empty() || is_of_starter);
+        for form in forms {
+            self.found.push(Answer {
+                task,
+                file: self.below(path),
+                path: path.to_owned(),
+                form,
+                text: if is_source && text.trim().is_empty() {
+                    Err("is empty".to_owned())
+                } else {
+                    Ok(text.clone())
+                },
+                likeness,
+            });
+        }
+        is_taken
     }
 }
 
@@ -255,7 +348,10 @@ impl Search<'_, '_> {
                      with the chapter's number, such as 01"
                 )
             };
-            self.note(path, &why.unwrap_or_else(unclear));
+            match why {
+                Some(why) => self.note(path, &why),
+                None => self.obstacle(path, &unclear()),
+            }
         } else {
             self.others.push(self.below(path).display().to_string());
         }
@@ -278,13 +374,27 @@ impl Search<'_, '_> {
         self.notes.push(format!("{} {what}", below.display()));
     }
 
+    fn obstacle(&mut self, path: &Path, what: &str) {
+        self.note(path, what);
+        self.obstacles.extend(self.notes.last().cloned());
+    }
+
     fn below(&self, path: &Path) -> PathBuf {
         path.strip_prefix(self.base).unwrap_or(path).to_owned()
     }
 }
 
+/// The first few of these names.
+pub(super) fn listed(names: &[String]) -> String {
+    let (shown, more) = names.split_at(names.len().min(MAX_NAMES));
+    match more.len() {
+        0 => shown.join(", "),
+        more => format!("{} and {more} more", shown.join(", ")),
+    }
+}
+
 /// Chooses between several versions of an answer. The criteria, most important first: the file is
-/// readable; it differs from the starter; it has the task's original file name; it has that name
+/// readable; it differs from the starter; a program begins in it; it has the task's original file name; it has that name
 /// in a `src` folder; it is less deeply nested. In a tie, the file with the highest number in its
 /// name wins, because it is probably the latest version.
 fn choose<'a>(
@@ -292,24 +402,43 @@ fn choose<'a>(
     mut versions: Vec<Answer<'a>>,
     notes: &mut Vec<String>,
 ) -> Option<Answer<'a>> {
-    let name = format!("{}.rs", task.name);
     versions.sort_by_cached_key(|answer| {
+        let name = match &answer.form {
+            Form::Rust => format!("{}.rs", task.name).into(),
+            Form::Source { language, .. } => language.file.into(),
+            Form::Script => engines::SCRIPT.into(),
+            Form::Named(path) => path.file_name().unwrap_or_default().to_owned(),
+        };
         let file = answer.file.file_name().unwrap_or_default();
         let is_named = file.eq_ignore_ascii_case(&name);
         let is_in_place = answer.file.ends_with(Path::new("src").join(&name));
         let rank = (
             answer.text.is_ok(),
             answer.is_begun(),
+            answer.form.is_main(),
             is_named,
             is_in_place,
         );
         let depth = answer.file.components().count();
-        (rank, std::cmp::Reverse(depth), numbered(&answer.file))
+        (
+            rank,
+            std::cmp::Reverse(depth),
+            names::numbered(&answer.file.to_string_lossy()),
+        )
     });
     let first = versions.pop()?;
-    // An identical copy is not another version.
-    let is_other = |it: &&Answer<'_>| match (&it.text, &first.text) {
-        (Ok(one), Ok(other)) => it.is_begun() && !code::is_same(one, other),
+    // Neither an identical copy nor another file of the same program is another version.
+    let is_other = |it: &&Answer<'_>| match (&it.form, &first.form, &it.text, &first.text) {
+        (Form::Named(one), Form::Named(other), ..) if one != other => false,
+        (form, chosen, ..)
+            if !form.is_main()
+                && chosen.is_main()
+                && form.language().map(|it| it.file) == chosen.language().map(|it| it.file) =>
+        {
+            false
+        }
+        (Form::Rust, _, Ok(one), Ok(other)) => it.is_begun() && !code::is_same(one, other),
+        (.., Ok(one), Ok(other)) => it.is_begun() && one != other,
         _ => true,
     };
     let others: Vec<_> = versions
@@ -321,20 +450,16 @@ fn choose<'a>(
     if !others.is_empty() {
         notes.push(format!(
             "{} was handed in more than once: {} was graded, not {}",
-            task.id(),
+            if task.is_stage() {
+                "the engine".to_owned()
+            } else {
+                task.id()
+            },
             first.file.display(),
             others.join(", ")
         ));
     }
     Some(first)
-}
-
-/// Returns a key that sorts paths naturally: unnumbered names come first, and 2 comes before 10.
-fn numbered(path: &Path) -> Vec<(u64, String)> {
-    let path = path.to_string_lossy();
-    let words = names::words(&path).into_iter();
-    let words = words.map(|word| (word.parse().unwrap_or(0), word.to_lowercase()));
-    words.collect()
 }
 
 /// Reads a file, or says why it cannot be graded.

@@ -1,126 +1,211 @@
-//! Grades the one file of the course. Each scenario of a stage, and each hundred of its seeds, is a
+//! Grades the engines of the course. Each scenario of a stage, and each hundred of its seeds, is a
 //! claim.
 
-use std::path::PathBuf;
-use std::time::Duration;
-
-use super::GradeOptions;
+use super::engines::{Form, SCRIPT};
+use super::handed_in::Student;
+use super::programs::{Graded, Programs};
 use super::scores::{State, TaskScore};
-use super::search::Answer;
+use super::search::{Answer, listed};
+use super::{GradeOptions, errors};
 use crate::catalogue::{Claim, Task};
 use crate::check::Workspace;
-use crate::course::{Built, Check, Grader, Profile};
+use crate::course::{Built, Check, Grader, Profile, Program, Verdict};
 use crate::failure::Failure;
 use crate::{code, text};
 
-/// A stage may take this many times as long as a task of a chapter.
-pub(super) const LIMIT_FACTOR: u32 = 12;
+/// A stage may take this many times as long as a task of a chapter. The grader limits each call of
+/// an engine, so reaching this limit proves no mistake, and leaves the remaining claims open.
+pub(super) const LIMIT_FACTOR: u32 = 60;
 
 /// The stages to grade.
-pub(crate) struct Stages {
-    root: PathBuf,
-    grader: Grader,
+pub(crate) struct Stages<'a> {
     /// The stages, with their claims filled in.
     asked: Vec<Task>,
-    /// The book's solutions to all stages.
-    solutions: Vec<String>,
-    secret: String,
-    limit: Duration,
+    rust: Option<Rust>,
+    /// The grader for engines that are programs.
+    program: Option<Program>,
+    options: &'a GradeOptions,
 }
 
-impl Stages {
-    /// Grades the book's own solution, which also tells what the claims are. Returns `None` if
-    /// there are no `stages`.
+/// What engines in Rust need.
+struct Rust {
+    grader: Grader,
+    /// The book's solutions to all stages.
+    solutions: Vec<String>,
+}
+
+impl<'a> Stages<'a> {
+    /// Builds the graders that these students need. Without a `workspace`, this is `raft-grader`.
     pub(crate) fn prepare(
-        workspace: &Workspace,
+        workspace: Option<&Workspace>,
         stages: &[&Task],
-        options: &GradeOptions,
-    ) -> Result<Option<Self>, Failure> {
-        let Some(last) = workspace.course.last().filter(|_| !stages.is_empty()) else {
-            return Ok(None);
+        students: &[Student<'_>],
+        options: &'a GradeOptions,
+    ) -> Result<Self, Failure> {
+        let begun = students
+            .iter()
+            .flat_map(Student::engines)
+            .filter(|it| it.is_begun());
+        let (in_rust, others): (Vec<_>, Vec<_>) =
+            begun.partition(|it| matches!(it.form, Form::Rust));
+        let program = match workspace {
+            None => Some(Program::standalone("")?),
+            Some(_) if others.is_empty() && options.run.is_none() => None,
+            Some(workspace) => Some(Program::in_repository(&workspace.root, "")?),
         };
-        let root = workspace.root.clone();
+        let mut this = Stages {
+            asked: Vec::new(),
+            rust: None,
+            program,
+            options,
+        };
+        match (workspace, &this.program) {
+            (Some(workspace), program) if program.is_none() || !in_rust.is_empty() => {
+                this.prepare_rust(workspace, stages)?;
+            }
+            (_, Some(program)) => {
+                for stage in stages {
+                    this.asked
+                        .push(with_claims(stage, program.checks(stage, options.seeds)?));
+                }
+            }
+            (_, None) => {}
+        }
+        Ok(this)
+    }
+
+    /// Grades the book's own solution, which also tells what the claims are.
+    fn prepare_rust(&mut self, workspace: &Workspace, stages: &[&Task]) -> Result<(), Failure> {
+        let root = &workspace.root;
         let solutions = workspace
             .course
             .iter()
-            .map(|stage| text::read(&root.join(stage.solution())));
-        let mut this = Stages {
-            grader: Grader::build(&root, Profile::Quick)?,
-            asked: Vec::new(),
-            solutions: solutions.collect::<Result<_, _>>()?,
-            secret: options.secret.clone().unwrap_or_default(),
-            limit: options.limit * LIMIT_FACTOR,
-            root,
-        };
+            .map(|it| text::read(&root.join(it.solution())));
+        let solutions: Vec<_> = solutions.collect::<Result<_, _>>()?;
+        let grader = Grader::build(root, Profile::Quick)?;
         let wrong = |why: &str| {
             Failure::Failed(format!(
                 "nobody was graded, because the book's own engine fails on this machine: {why}"
             ))
         };
-        let engine = match this.grader.compile(&this.root.join(last.solution()))? {
+        let engine = match grader.compile_text(solutions.last().map_or("", String::as_str))? {
             Built::Ready(engine) => engine,
             Built::Broken(errors) => return Err(wrong(&errors)),
         };
-        for stage in workspace
-            .course
-            .iter()
-            .filter(|it| stages.iter().any(|stage| stage.id() == it.id()))
-        {
-            let checks = engine.scores(stage, &this.secret, this.limit)?;
-            let checks = checks.ok_or_else(|| wrong("it took too long. Set a higher --limit"))?;
-            if let Some(why) = checks.iter().find_map(|check| check.why.as_ref()) {
-                return Err(wrong(why));
+        for stage in stages {
+            for check in engine.scores(stage, &self.options.trial())?.checks {
+                if let Verdict::Fails(why) = check.verdict {
+                    return Err(wrong(&why));
+                }
             }
-            this.asked.push(with_claims(stage, checks));
+            self.asked.push(with_claims(
+                stage,
+                engine.checks(stage, self.options.seeds)?,
+            ));
         }
-        Ok(Some(this))
+        self.rust = Some(Rust { grader, solutions });
+        Ok(())
     }
 
-    /// Returns a score for each stage.
-    pub(crate) fn grade(&self, answer: Option<&Answer<'_>>) -> Result<Vec<TaskScore>, Failure> {
-        let untried = |state, why: Option<String>| {
-            let stages = self.asked.iter();
-            Ok(stages
-                .map(|stage| TaskScore::untried(stage, answer, state, why.clone()))
-                .collect())
+    /// Returns a score for each stage, and notes for the teacher.
+    pub(super) fn grade(&self, student: &Student<'_>) -> Result<Graded, Failure> {
+        match self.try_to_grade(student) {
+            Err(Failure::Failed(why)) => {
+                Ok(self.untried(student.engines().next(), State::NotGraded, Some(&why)))
+            }
+            other => other,
+        }
+    }
+
+    fn try_to_grade(&self, student: &Student<'_>) -> Result<Graded, Failure> {
+        let mut as_program = None;
+        if let Some(grader) = &self.program {
+            let (stages, options) = (&self.asked[..], self.options);
+            as_program = Programs {
+                grader,
+                stages,
+                options,
+            }
+            .grade(student)?;
+        }
+        let in_rust = student
+            .engines()
+            .find(|it| it.is_begun() && matches!(it.form, Form::Rust));
+        match (as_program, in_rust) {
+            (Some(graded), in_rust) if graded.has_started() || in_rust.is_none() => Ok(graded),
+            (as_program, Some(answer)) => {
+                let mut graded = self.grade_rust(answer)?;
+                if let Some(other) = student
+                    .engines()
+                    .find(|it| it.is_begun() && it.path != answer.path)
+                    && as_program.is_some()
+                {
+                    let (file, other) = (answer.file.display(), other.file.display());
+                    graded.notes.push(format!(
+                        "{file} was graded, because {other} starts no engine"
+                    ));
+                }
+                Ok(graded)
+            }
+            _ if !student.sources.is_empty() => Err(Failure::Failed(format!(
+                "found {}, but no way to start an engine. Add a {SCRIPT}, or use --run",
+                listed(&student.sources)
+            ))),
+            _ => Ok(match student.engines().next() {
+                None => self.untried(None, State::Missing, None),
+                starter => self.untried(starter, State::NotBegun, None),
+            }),
+        }
+    }
+
+    fn grade_rust(&self, answer: &Answer<'_>) -> Result<Graded, Failure> {
+        let Some(Rust { grader, solutions }) = &self.rust else {
+            return Err(Failure::Failed(format!(
+                "{} is in Rust, which needs the repository. Grade the class with `cargo exercise grade`",
+                answer.file.display()
+            )));
         };
-        let Some(answer) = answer else {
-            return untried(State::Missing, None);
-        };
+        let broken = |why: &str| self.untried(Some(answer), State::Broken, Some(why));
         let text = match &answer.text {
-            Err(why) => return untried(State::Broken, Some(format!("the file {why}"))),
-            Ok(_) if !answer.is_begun() => return untried(State::NotBegun, None),
             Ok(text) => text,
+            Err(why) => return Ok(broken(&format!("the file {why}"))),
         };
-        let engine = match self.grader.compile_text(text) {
-            Ok(Built::Ready(engine)) => engine,
-            Ok(Built::Broken(errors)) => return untried(State::Broken, Some(errors)),
-            Err(Failure::Stopped) => return Err(Failure::Stopped),
-            Err(why) => return untried(State::NotGraded, Some(why.to_string())),
+        let engine = match grader.compile_text(text)? {
+            Built::Ready(engine) => engine,
+            Built::Broken(errors) => {
+                let note = format!("the engine does not compile: {}", errors::quote(&errors));
+                return Ok(Graded {
+                    notes: vec![note],
+                    ..broken(&errors)
+                });
+            }
         };
         // Continuing from a solution is part of the course, so only the stages that it solves count
         // as copied.
-        let copied = self
-            .solutions
-            .iter()
-            .rposition(|solution| code::is_copy(text, solution));
-        let mut scores = Vec::new();
+        let copied = solutions.iter().rposition(|it| code::is_copy(text, it));
+        let mut tasks = Vec::new();
         for stage in &self.asked {
-            let mut score = score(
-                stage,
-                answer,
-                engine.scores(stage, &self.secret, self.limit),
-            )?;
+            let scored = engine.scores(stage, &self.options.trial());
+            let mut score = TaskScore::of_stage(stage, Some(answer), scored)?;
             score.is_the_solution =
                 copied.is_some_and(|place| stage.about.number as usize <= place + 1);
-            scores.push(score);
+            tasks.push(score);
         }
-        Ok(scores)
+        let notes = Vec::new();
+        Ok(Graded { tasks, notes })
+    }
+
+    fn untried(&self, answer: Option<&Answer<'_>>, state: State, why: Option<&str>) -> Graded {
+        let task = |stage| TaskScore::untried(stage, answer, state, why.map(str::to_owned));
+        Graded {
+            tasks: self.asked.iter().map(task).collect(),
+            notes: Vec::new(),
+        }
     }
 }
 
 /// A copy of `stage` with a claim for each of its checks.
-pub(super) fn with_claims(stage: &Task, checks: Vec<Check>) -> Task {
+fn with_claims(stage: &Task, checks: Vec<Check>) -> Task {
     let mut stage = stage.clone();
     let claims = checks.into_iter().map(|check| Claim {
         test: check.name,
@@ -128,19 +213,4 @@ pub(super) fn with_claims(stage: &Task, checks: Vec<Check>) -> Task {
     });
     stage.about.claims = claims.collect();
     stage
-}
-
-/// Turns the outcome of the grader's run into a score.
-pub(super) fn score(
-    stage: &Task,
-    answer: &Answer<'_>,
-    outcome: Result<Option<Vec<Check>>, Failure>,
-) -> Result<TaskScore, Failure> {
-    let untried = |state, why: String| TaskScore::untried(stage, Some(answer), state, Some(why));
-    Ok(match outcome {
-        Ok(Some(checks)) => TaskScore::of_stage(stage, answer, checks),
-        Ok(None) => untried(State::Tried, "it was stopped at the time limit".to_owned()),
-        Err(Failure::Stopped) => return Err(Failure::Stopped),
-        Err(why) => untried(State::NotGraded, why.to_string()),
-    })
 }

@@ -31,14 +31,19 @@ pub(crate) fn show(scores: &Scores) {
             format!("  {cell:>0$}", name.len().max(6))
         });
         let cells: String = cells.collect();
-        let total = if score.tasks.iter().all(|it| it.state == State::NotGraded) {
+        let total = if score.not_graded == score.claims {
             "not graded".to_owned()
+        } else if score.not_graded > 0 {
+            format!(
+                "{} of {}, {} not graded",
+                score.held, score.claims, score.not_graded
+            )
         } else {
             format!("{} of {} ({} %)", score.held, score.claims, score.percent)
         };
         say!("{}{cells}  {total}", padded(&shown(&score.name), longest));
     }
-    say!("\n-  not handed in    .  not started    !  does not compile    ?  not graded");
+    say!("\n-  not handed in    .  not started    !  does not compile or start    ?  not graded");
     say_notes(scores);
     say_misconceptions(scores);
 }
@@ -63,7 +68,6 @@ fn cell(tasks: &[TaskScore]) -> String {
         (State::Missing, "-"),
         (State::NotBegun, "."),
         (State::Broken, "!"),
-        (State::NotGraded, "?"),
     ] {
         if all(state) {
             return sign.to_owned();
@@ -71,7 +75,11 @@ fn cell(tasks: &[TaskScore]) -> String {
     }
     let held: usize = tasks.iter().map(|task| task.held).sum();
     let claims: usize = tasks.iter().map(|task| task.claims.len()).sum();
-    format!("{held}/{claims}")
+    match tasks.iter().map(TaskScore::not_graded).sum() {
+        0 => format!("{held}/{claims}"),
+        open if claims == open => "?".to_owned(),
+        _ => format!("{held}/{claims}?"),
+    }
 }
 
 /// Replaces control characters with U+FFFD, because they could confuse the terminal.
@@ -87,16 +95,7 @@ fn padded(name: &str, to: usize) -> String {
 fn say_notes(scores: &Scores) {
     let mut notes = scores.notes.clone();
     for score in &scores.students {
-        let copied = score.tasks.iter().filter(|task| task.is_the_solution);
-        let copied: Vec<_> = copied.map(|task| task.task.as_str()).collect();
-        if !copied.is_empty() {
-            let copied = copied.join(", ");
-            notes.push(format!(
-                "{}: copied from the book's solution: {copied}",
-                score.name
-            ));
-        }
-        let its = score.notes.iter();
+        let its = score.remarks().into_iter();
         notes.extend(its.map(|note| format!("{}: {note}", score.name)));
     }
     if !notes.is_empty() {
@@ -114,8 +113,12 @@ fn say_misconceptions(scores: &Scores) {
     for score in &scores.students {
         // One mistake can fail several claims of a student, even in several stages of the course.
         let mut counted = BTreeSet::new();
-        for task in score.tasks.iter().filter(|task| task.state == State::Tried) {
-            for claim in task.claims.iter().filter(|claim| !claim.holds) {
+        for task in score.tasks.iter().filter(|task| task.has_verdicts()) {
+            for claim in task
+                .claims
+                .iter()
+                .filter(|claim| claim.is_graded && !claim.holds)
+            {
                 let (counts, words) = match &claim.misconception {
                     Some(misconception) if !counted.insert(misconception) => continue,
                     Some(misconception) => (&mut misconceptions, misconception),

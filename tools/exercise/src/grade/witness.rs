@@ -21,7 +21,8 @@ use std::time::{Duration, Instant};
 use crate::catalogue::{Claim, Task};
 use crate::claims::{self, Outcome};
 use crate::failure::Failure;
-use crate::process::{self, Bounds, Ended, Patience};
+use crate::process::{Bounds, Ended, Patience};
+use crate::timed;
 
 /// The name of the witness's test.
 const WITNESS: &str = "witness_of_the_grader::tells";
@@ -101,22 +102,32 @@ fn try_one<'a>(
     let secret = secret()?;
     let input = format!("{} {secret}", claim.test);
     let began = Instant::now();
-    let ended = run(program, &["--exact", WITNESS], &input, limit, scratch)?;
+    let judge = |ended: Ended| outcome(&secret, &ended);
+    let outcome = run(
+        program,
+        &["--exact", WITNESS],
+        &input,
+        limit,
+        scratch,
+        judge,
+    )?;
     Ok(Trial {
         claim,
-        outcome: outcome(&secret, &ended),
+        outcome,
         took: began.elapsed(),
     })
 }
 
-/// Runs the tests that `filter` selects, with limits on time, memory and output.
+/// Runs the tests that `filter` selects, with limits on time, memory and output. `judge` is called
+/// only if the machine has let the run finish.
 pub(crate) fn run(
     program: &Path,
     filter: &[&str],
     input: &str,
     limit: Duration,
     scratch: &Path,
-) -> Result<Ended, Failure> {
+    judge: impl Fn(Ended) -> Outcome,
+) -> Result<Outcome, Failure> {
     let mut command = Command::new(program);
     command.args(filter).arg("--nocapture");
     command.current_dir(scratch).env_clear();
@@ -138,7 +149,19 @@ pub(crate) fn run(
         limit: Some(limit),
         remark: None,
     };
-    process::run_bounded(&mut command, patience, bounds)
+    let mut attempt = || {
+        let timed = timed::run(&mut command, patience, bounds)?;
+        let outcome = match timed.disturbance {
+            Some(why) => Outcome::NotGraded(why.to_owned()),
+            None => judge(timed.ended),
+        };
+        Ok((outcome, timed.is_held_up))
+    };
+    match attempt()? {
+        // A few tests have deadlines in real time, so the load may have caused this failure.
+        (Outcome::Fails { .. }, true) => attempt().map(|(outcome, _)| outcome),
+        (outcome, _) => Ok(outcome),
+    }
 }
 
 fn secret() -> Result<String, Failure> {

@@ -62,7 +62,7 @@ pub(crate) fn test(
                 return Ok(true);
             }
             if tried.iter().any(|it| it.1 == Outcome::TooLong) {
-                say!("If this machine is busy, allow more time with --limit.");
+                say!("If this machine is slow, allow more time with --limit.");
             }
         }
     }

@@ -209,12 +209,13 @@ fn run(
     limit: Duration,
     scratch: &Path,
 ) -> Result<Outcome, Failure> {
-    let mut ended = witness::run(program, filter, "", limit, scratch)?;
-    if ended.stdout.contains("\ntest result: ok. 0 passed") {
-        return Ok(Outcome::Died("no test ran".into()));
-    }
-    ended.stderr = with_original_paths(&ended.stderr);
-    Ok(witness::outcome("\ntest result: ok.", &ended))
+    witness::run(program, filter, "", limit, scratch, |mut ended| {
+        if ended.stdout.contains("\ntest result: ok. 0 passed") {
+            return Outcome::Died("no test ran".into());
+        }
+        ended.stderr = with_original_paths(&ended.stderr);
+        witness::outcome("\ntest result: ok.", &ended)
+    })
 }
 
 fn errors(compiled: &Compiled) -> String {

@@ -202,3 +202,17 @@ fn a_class_gets_partial_credit_for_each_stage_from_secret_seeds() {
         &["A majority elects"],
     );
 }
+
+#[test]
+fn engines_in_rust_and_python_share_one_table() {
+    if harness::needs::program("python3").is_none() {
+        return;
+    }
+    let course = Course::new();
+    let python = course.read("exercises/raft/python/solution.py");
+    course.write("mixed/anna_1_11_raft-1.rs", &course.solution(1));
+    course.write("mixed/ben_2_12_raft-1.py", &python);
+    course.write("mixed/chris/raft.rs", "//! My Raft engine.\nfn f() { x }");
+    let says = ["anna 8/8", "ben 8/8", "chris !", "cannot find value `x`"];
+    course.expect("grade mixed raft.1 --seeds 2", 0, &says);
+}

@@ -427,10 +427,83 @@ fn a_folder_without_a_class_causes_a_clear_message() {
         &said,
         &["found no answers in class", "a folder for each student"],
     );
-    let (code, said) = tiny.run("grade .");
-    assert_eq!(code, 2);
-    assert_says(&said, &["the submission of one student"]);
     let (code, said) = tiny.run("grade nowhere");
     assert_eq!(code, 1);
     assert_says(&said, &["cannot read the folder nowhere"]);
+}
+
+#[test]
+fn one_submission_is_graded_without_writing_into_it() {
+    let tiny = Tiny::new();
+    class(&tiny, &[("anna/double.rs", RIGHT), ("anna/report.pdf", "")]);
+    for path in ["class/anna", "class/anna/double.rs"] {
+        let (code, said) = tiny.run(&format!("grade {path} 01.1"));
+        assert_eq!(code, 0, "{said}");
+        let results: Value = serde_json::from_str(&tiny.read("results.json")).expect("JSON");
+        assert_eq!(results["score"], 2);
+        fs::remove_file(tiny.path("results.json")).expect("a file");
+    }
+    assert_eq!(
+        tiny.path("class/anna")
+            .read_dir()
+            .expect("a folder")
+            .count(),
+        2
+    );
+}
+
+/// A suspended process is like one that waits for a processor, and can be made on any machine.
+#[cfg(target_os = "linux")]
+#[test]
+fn being_held_up_changes_no_mark_and_being_killed_leaves_the_claim_open() {
+    let tiny = Tiny::new();
+    let shell = |script: &str| {
+        format!(r#"std::process::Command::new("sh").args(["-c", "{script}"]).status().unwrap();"#)
+    };
+    let only_for_ten = |what: &str| answer(&format!("if number == 10 {{ {what} }} number * 2"));
+    let suspend = |seconds| {
+        shell(&format!(
+            "kill -s STOP $PPID; sleep {seconds}; kill -s CONT $PPID"
+        ))
+    };
+    // This one misses a deadline of its own, as long as the burst of load lasts.
+    let burst = tiny.path("burst");
+    let misses = format!(
+        r#"if std::fs::File::create_new({burst:?}).is_ok() {{ {} panic!("timed out") }}"#,
+        suspend(5)
+    );
+    class(
+        &tiny,
+        &[
+            (
+                "deadlock/double.rs",
+                &only_for_ten("loop { std::thread::park() }"),
+            ),
+            (
+                "killed/double.rs",
+                &only_for_ten(&shell("kill -s KILL $PPID")),
+            ),
+            ("late/double.rs", &only_for_ten(&misses)),
+            ("packed/all.zip", "PK"),
+            ("slowed/double.rs", &only_for_ten(&suspend(3))),
+        ],
+    );
+    let (code, said) = tiny.run("grade class 01.1 --limit 1");
+    assert_eq!(code, 1, "{said}");
+    assert_says(
+        &said,
+        &[
+            "deadlock 1/2 1 of 2 (50 %)",
+            "killed 1/2? 1 of 2, 1 not graded",
+            "late 2/2",
+            "packed ? not graded",
+            "slowed 2/2",
+            "killed: not graded in 01.1: it was killed from outside",
+            "packed: not graded in 01.1: all.zip is an archive",
+        ],
+    );
+    assert_says(
+        &tiny.read("class/junit.xml"),
+        &[r#"tests="10""#, r#"failures="1" errors="3""#],
+    );
 }

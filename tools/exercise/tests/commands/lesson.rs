@@ -149,6 +149,6 @@ fn a_timeout_counts_only_if_the_program_of_the_book_still_passes() {
             &PROGRAM.replace("{}", &hangs),
         );
     }
-    let said = ["anna 1/2", "timed out", "ben ? not graded"];
+    let said = ["anna 1/2", "timed out", "ben 1/2? 1 of 2, 1 not graded"];
     expect(&tiny, "grade class 01.program --limit 1", 1, &said);
 }

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 
 use tempfile::TempDir;
 
+use super::super::GradeOptions;
 use super::super::known::{Known, Likeness};
 use super::{Submissions, read};
 use crate::catalogue::Task;
@@ -54,7 +55,11 @@ impl School {
             solution: solution(task.chapter, &task.name),
         });
         let root = self.folder.path();
-        read(root, &root.join("class"), &known.collect::<Vec<_>>())
+        let options = GradeOptions {
+            submissions: root.join("class"),
+            ..GradeOptions::default()
+        };
+        read(Some(root), &known.collect::<Vec<_>>(), &options)
     }
 
     /// Returns one line per student, with the name and each answer's task and file, followed by the
@@ -333,6 +338,8 @@ fn downloads_of_learning_platforms_are_sorted_by_student() {
         ("coxchris_LATE_1234_5678_ready_loop-1.rs", &one),
         ("coxchris_LATE_1234_5679_prediction.rs", &two),
         ("doedora_1235_5680_exercises.zip", "PK"),
+        ("fayfinn_1236_5681_all.zip", "PK"),
+        ("fayfinn_1236_5681_all/ready_loop.rs", &one),
         (
             "HW 1_emil_attempt_2026-12-01-09-30-00.txt",
             "Comments: none",
@@ -351,24 +358,24 @@ fn downloads_of_learning_platforms_are_sorted_by_student() {
              02.1=coxchris_LATE_1234_5679_prediction.rs",
             "doedora:",
             "doedora_1235_5680_exercises.zip is an archive. Unpack it and grade again",
+            "fayfinn: 01.2=fayfinn_1236_5681_all/ready_loop.rs",
         ]
     );
 }
 
 #[test]
-fn a_folder_that_is_not_a_class_is_reported() {
+fn one_submission_is_told_from_a_class() {
     let loop_ = answer(1, "ready_loop");
     for file in [
         "ready_loop.rs",
         "exercises/01-one/src/ready_loop.rs",
         "src/ready_loop.rs",
     ] {
-        let error = School::new(&[(file, &loop_)])
-            .read()
-            .unwrap_err()
-            .to_string();
-        assert!(error.contains("the submission of one student"), "{error}");
+        let told = School::new(&[(file, &loop_), ("report/text.pdf", "")]).told();
+        assert_eq!(told[0], format!("class: 01.2={file}"));
     }
+    let school = School::new(&[("ready_loop.rs", &loop_), ("anna/ready_loop.rs", &loop_)]);
+    assert_eq!(school.told()[0], "anna: 01.2=ready_loop.rs");
     let school = School::new(&[
         ("class/anna/ready_loop.rs", &loop_),
         ("class/ben/ready_loop.rs", &loop_),

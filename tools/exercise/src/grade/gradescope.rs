@@ -1,0 +1,52 @@
+//! Writes one student's results as Gradescope's `results.json`, with a test for each claim.
+//!
+//! The format is specified at <https://gradescope-autograders.readthedocs.io/en/latest/specs/>.
+
+use serde_json::{Value, json};
+
+use super::scores::{ClaimScore, Score, TaskScore};
+
+/// Gradescope requires a score, so this marks every place where it is incomplete.
+const NOT_GRADED: &str = "NOT GRADED";
+
+pub(super) fn results(score: &Score) -> Value {
+    let tasks = score.tasks.iter();
+    let tests = tasks.flat_map(|task| task.claims.iter().map(|claim| test(task, claim)));
+    let summary = match score.not_graded {
+        0 => format!("{} of {} claims hold.", score.held, score.claims),
+        open => format!(
+            "{NOT_GRADED}: {open} of {} claims. This score is not final: it counts only the other \
+             claims. Ask your teacher to grade the submission again.",
+            score.claims
+        ),
+    };
+    let output = [vec![summary], score.remarks()].concat().join("\n");
+    json!({
+        "score": score.held,
+        "output": output,
+        // The default would render HTML from the student's file names.
+        "output_format": "text",
+        "extra_data": { "not_graded": score.not_graded },
+        "tests": tests.collect::<Vec<_>>(),
+    })
+}
+
+fn test(task: &TaskScore, claim: &ClaimScore) -> Value {
+    let name = format!("{} {}", task.task, claim.claim);
+    let why = claim.why.as_deref().or(task.why.as_deref());
+    if !claim.is_graded {
+        return json!({
+            "name": format!("{NOT_GRADED}: {name}"),
+            // Without a status, a test that has no score would not stand out.
+            "status": "failed",
+            "output": why.unwrap_or_default(),
+        });
+    }
+    json!({
+        "name": name,
+        "score": u8::from(claim.holds),
+        "max_score": 1,
+        "status": if claim.holds { "passed" } else { "failed" },
+        "output": if claim.holds { "" } else { why.unwrap_or(task.state.words()) },
+    })
+}
