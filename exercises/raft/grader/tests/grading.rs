@@ -156,10 +156,15 @@ fn a_script_or_the_teachers_command_starts_any_other_language() {
     teacher.expect(teacher.command("class", &["--run", "sh raft.sh"]), 0, &says);
 
     // This command names no file of the project, but one of the teacher's.
-    let teacher = Teacher::of(&[("anna/report.pdf", ""), ("anna/work/engine.c", QUITS)]);
-    fs::write(teacher.path("start"), "sh engine.c").unwrap();
+    let teacher = Teacher::of(&[
+        ("anna/report.pdf", ""),
+        ("anna/work/engine.c", QUITS),
+        ("ben/work/engine.c", "("),
+        ("chris/work/raft.js", "// Mine."),
+    ]);
+    fs::write(teacher.path("start"), "test -f engine.c && sh engine.c").unwrap();
     let grader = teacher.command("class", &["--run", "sh ../../../start"]);
-    teacher.expect(grader, 0, &["anna 0/8"]);
+    teacher.expect(grader, 1, &["anna 0/8", "ben !", "chris ?"]);
 }
 
 #[test]

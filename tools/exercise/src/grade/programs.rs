@@ -9,7 +9,7 @@ use super::engines::{self, Form, SCRIPT};
 use super::handed_in::Student;
 use super::project::{Library, Project};
 use super::scores::{State, TaskScore};
-use super::search::Answer;
+use super::search::{Answer, listed};
 use super::{GradeOptions, errors};
 use crate::catalogue::Task;
 use crate::course::{Language, Program, quoted};
@@ -127,8 +127,8 @@ impl Programs<'_> {
             );
         }
         if tries_top && !answers.iter().any(|it| matches!(it.form, Form::Named(_))) {
-            let mut folders = vec![project.top(run)?];
-            folders.extend(ways.iter().map(|it| it.folder.clone()));
+            let mut folders: Vec<_> = ways.iter().map(|it| it.folder.clone()).collect();
+            folders.push(project.top(run)?);
             folders.dedup();
             let general = folders.into_iter().map(|folder| Way {
                 folder,
@@ -185,7 +185,18 @@ impl Programs<'_> {
             }
         }
         Ok(failed.first().and_then(|(way, errors)| {
-            let note = format!("the engine does not start: {}", errors::quote(errors));
+            let line = errors::quote(errors);
+            // Unless its errors name the student's code, the command may be for another language.
+            let mut names = student
+                .sources
+                .iter()
+                .filter_map(|it| Path::new(it).file_name());
+            if way.answer.is_none() && !names.any(|it| errors.contains(&*it.to_string_lossy())) {
+                let found = listed(&student.sources);
+                let why = format!("found {found}, but --run starts no engine: {line}");
+                return untried(way, State::NotGraded, &why, Vec::new());
+            }
+            let note = format!("the engine does not start: {line}");
             untried(way, State::Broken, errors, vec![note])
         }))
     }

@@ -80,8 +80,8 @@ impl Meter {
             threads.extend(process.tasks().into_iter().flatten());
         }
         system.refresh_processes_specifics(ProcessesToUpdate::Some(&threads), false, brief);
-        let mut states = threads.iter().filter_map(|pid| system.process(*pid));
-        let is_awake = states.any(|thread| match thread.status() {
+        let mut found = threads.iter().filter_map(|pid| system.process(*pid));
+        let is_awake = found.any(|thread| match thread.status() {
             ProcessStatus::Stop => true,
             // Only Linux tells whether a thread wants a processor.
             _ if !cfg!(target_os = "linux") => !computing.is_zero(),
