@@ -317,7 +317,7 @@ impl<'a, 'b> Search<'a, 'b> {
         if forms.is_empty() && is_source && !is_of_starter {
             self.sources.push(self.below(path).display().to_string());
         }
-        let is_taken = is_source && (!forms.is_empty() || is_of_starter);
+        let is_taken = is_of_starter || is_source && !forms.is_empty();
         for form in forms {
             self.found.push(Answer {
                 task,
