@@ -7,10 +7,9 @@
 
 use std::io::{self, Read, Write as _};
 use std::process::{Child, Command, ExitStatus, Stdio};
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::mpsc::{self, Receiver};
-use std::thread;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant};
 
 use crate::failure::Failure;
@@ -20,8 +19,9 @@ const POLL: Duration = Duration::from_millis(5);
 /// The maximum size of a program's standard output, and of its standard error, in bytes. At the
 /// limit, the program is stopped.
 const MAX_OUTPUT: u64 = 32 << 20;
-/// The maximum time to wait for the rest of a program's output after the program has ended.
-const OUTPUT_TIMEOUT: Duration = Duration::from_secs(1);
+/// How many polls to wait for the rest of a program's output after the program has ended. Only a
+/// process that has left the program's group can keep the output open.
+const OUTPUT_POLLS: u32 = 1000;
 
 static STOPPED: AtomicBool = AtomicBool::new(false);
 
@@ -90,7 +90,7 @@ impl Bounds<'_> {
 
 /// Runs a program until it ends or reaches the time limit, and captures its output.
 pub fn run(command: &mut Command, patience: Patience) -> Result<Ended, Failure> {
-    follow(command.stderr(Stdio::piped()), patience, None)
+    follow(command.stderr(Stdio::piped()), patience, None, |_| false)
 }
 
 /// Runs a program as [`run`] does, within these bounds.
@@ -99,18 +99,35 @@ pub fn run_bounded(
     patience: Patience,
     bounds: Bounds<'_>,
 ) -> Result<Ended, Failure> {
-    follow(command.stderr(Stdio::piped()), patience, Some(bounds))
+    run_watched(command, patience, bounds, |_| false)
+}
+
+/// Runs a program as [`run_bounded`] does, and also stops it once `is_over` returns true. That
+/// function is called with the program's process id every few milliseconds.
+pub fn run_watched(
+    command: &mut Command,
+    patience: Patience,
+    bounds: Bounds<'_>,
+    is_over: impl FnMut(u32) -> bool,
+) -> Result<Ended, Failure> {
+    follow(
+        command.stderr(Stdio::piped()),
+        patience,
+        Some(bounds),
+        is_over,
+    )
 }
 
 /// Runs a program as [`run`] does, but shows its standard error instead of capturing it.
 pub fn run_in_sight(command: &mut Command, patience: Patience) -> Result<Ended, Failure> {
-    follow(command.stderr(Stdio::inherit()), patience, None)
+    follow(command.stderr(Stdio::inherit()), patience, None, |_| false)
 }
 
 fn follow(
     command: &mut Command,
     patience: Patience,
     bounds: Option<Bounds<'_>>,
+    mut is_over: impl FnMut(u32) -> bool,
 ) -> Result<Ended, Failure> {
     let name = command.get_program().to_string_lossy().into_owned();
     let failed = |error: &io::Error| Failure::Failed(format!("cannot run {name}: {error}"));
@@ -121,9 +138,10 @@ fn follow(
     });
     command.stdout(Stdio::piped());
     let mut running = Running::start(command).map_err(|error| failed(&error))?;
-    let is_loud = Arc::new(AtomicBool::new(false));
-    let stdout = reader(running.child.stdout.take(), &is_loud);
-    let stderr = reader(running.child.stderr.take(), &is_loud);
+    let outputs = [
+        Output::read(running.child.stdout.take()),
+        Output::read(running.child.stderr.take()),
+    ];
     if let Some(Bounds { input, memory }) = bounds {
         if memory != Bounds::ANY_MEMORY {
             bound_memory(&running.child, memory).map_err(|error| failed(&error))?;
@@ -144,8 +162,8 @@ fn follow(
         }
         stopped()?;
         let so_far = began.elapsed();
-        let is_over = patience.limit.is_some_and(|limit| so_far >= limit);
-        if is_over || is_loud.load(Ordering::Relaxed) {
+        let is_late = patience.limit.is_some_and(|limit| so_far >= limit);
+        if is_late || outputs.iter().any(Output::is_full) || is_over(running.child.id()) {
             running.end();
             break None;
         }
@@ -154,8 +172,14 @@ fn follow(
         }
         thread::sleep(POLL);
     };
-    let (stdout, stderr) = (receive_output(&stdout), receive_output(&stderr));
-    let is_loud = is_loud.load(Ordering::Relaxed);
+    for _ in 0..OUTPUT_POLLS {
+        if outputs.iter().all(|it| it.reader.is_finished()) {
+            break;
+        }
+        pause(POLL)?;
+    }
+    let is_loud = outputs.iter().any(Output::is_full);
+    let [stdout, stderr] = outputs.map(|it| String::from_utf8_lossy(&lock(&it.bytes)).into_owned());
     Ok(Ended {
         // Discard the exit status if the program printed too much: it may have exited only because
         // we stopped reading its output.
@@ -166,31 +190,37 @@ fn follow(
     })
 }
 
-fn reader(
-    from: Option<impl Read + Send + 'static>,
-    is_loud: &Arc<AtomicBool>,
-) -> Receiver<Vec<u8>> {
-    let (send, received) = mpsc::channel();
-    let is_loud = Arc::clone(is_loud);
-    thread::spawn(move || {
-        let mut bytes = Vec::new();
-        if let Some(mut from) = from {
-            // If the pipe breaks, keep what has been read so far.
-            let _ = from.by_ref().take(MAX_OUTPUT).read_to_end(&mut bytes);
-            if bytes.len() as u64 == MAX_OUTPUT {
-                is_loud.store(true, Ordering::Relaxed);
-            }
-        }
-        let _ = send.send(bytes);
-    });
-    received
+/// What a program has printed so far.
+struct Output {
+    bytes: Arc<Mutex<Vec<u8>>>,
+    reader: JoinHandle<()>,
 }
 
-/// Returns the output. On systems without process groups, a process that the program started may
-/// keep the pipe open. In that case, the wait for the output times out, and the output is lost.
-fn receive_output(from: &Receiver<Vec<u8>>) -> String {
-    let bytes = from.recv_timeout(OUTPUT_TIMEOUT).unwrap_or_default();
-    String::from_utf8_lossy(&bytes).into_owned()
+impl Output {
+    fn read(pipe: Option<impl Read + Send + 'static>) -> Self {
+        let bytes = Arc::new(Mutex::new(Vec::new()));
+        let shared = Arc::clone(&bytes);
+        let reader = thread::spawn(move || {
+            let Some(pipe) = pipe else { return };
+            let (mut pipe, mut piece) = (pipe.take(MAX_OUTPUT), [0; 8192]);
+            loop {
+                match pipe.read(&mut piece) {
+                    Ok(length @ 1..) => lock(&shared).extend_from_slice(&piece[..length]),
+                    Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
+                    _ => return,
+                }
+            }
+        });
+        Output { bytes, reader }
+    }
+
+    fn is_full(&self) -> bool {
+        lock(&self.bytes).len() as u64 == MAX_OUTPUT
+    }
+}
+
+fn lock(bytes: &Mutex<Vec<u8>>) -> MutexGuard<'_, Vec<u8>> {
+    bytes.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 /// A running program, which is stopped when this value is dropped.

@@ -13,7 +13,6 @@ const INTERVALS: (Duration, Duration) = (Duration::from_millis(25), Duration::fr
 const STARVED: u32 = 100;
 
 pub(super) struct Meter {
-    root: Pid,
     limit: Option<Duration>,
     sampled: Instant,
     /// The processor time of each process at the last sample, in milliseconds.
@@ -25,9 +24,8 @@ pub(super) struct Meter {
 }
 
 impl Meter {
-    pub(super) fn new(process: u32, limit: Option<Duration>) -> Self {
+    pub(super) fn new(limit: Option<Duration>) -> Self {
         Meter {
-            root: Pid::from_u32(process),
             limit,
             sampled: Instant::now(),
             used: HashMap::new(),
@@ -38,13 +36,13 @@ impl Meter {
     }
 
     /// Takes a sample if one is due, and returns whether to stop the program.
-    pub(super) fn is_over(&mut self) -> bool {
+    pub(super) fn is_over(&mut self, process: u32) -> bool {
         let Some(limit) = self.limit else {
             return false;
         };
         let interval = (limit / SAMPLES).clamp(INTERVALS.0, INTERVALS.1);
         if self.sampled.elapsed() >= interval {
-            self.sample(interval);
+            self.sample(Pid::from_u32(process), interval);
             self.sampled = Instant::now();
         }
         self.charged() >= limit || self.is_starved()
@@ -63,11 +61,11 @@ impl Meter {
         self.asleep > self.computing
     }
 
-    fn sample(&mut self, interval: Duration) {
+    fn sample(&mut self, root: Pid, interval: Duration) {
         let mut system = System::new();
         let brief = ProcessRefreshKind::nothing().without_tasks();
         system.refresh_processes_specifics(ProcessesToUpdate::All, true, brief);
-        let pids = tree(&system, self.root);
+        let pids = tree(&system, root);
         let details = brief.with_cpu().with_tasks();
         system.refresh_processes_specifics(ProcessesToUpdate::Some(&pids), false, details);
         let before = std::mem::take(&mut self.used);
