@@ -61,6 +61,9 @@ for (const width of [1280, 360]) {
             }
         };
 
+        await page.keyboard.press('ArrowRight');
+        assert.match(await step(), /^1 of/);
+
         await press('Step forward', /n1: became candidate/);
         assert.equal(await state('n1'), 'n1 candidate 1 n1');
         assert.equal(await state('n2'), 'n2 follower 0 none');

@@ -138,7 +138,8 @@ impl<'a> Cluster<'a> {
             self.judge.ticked(node);
         }
         if let Some(story) = &mut self.story {
-            (story.now, story.call) = (step.time, engine.calls() + 1);
+            let is_call = !matches!(step.action, Action::Crash);
+            (story.now, story.call) = (step.time, engine.calls() + u64::from(is_call));
         }
         let seed = mix(self.setup.seed, step.id);
         let called = match (&mut step.action, &mut self.running[node]) {

@@ -202,7 +202,13 @@ impl Engine {
 /// The violation for a panic or an exception. A stack trace keeps its lines.
 fn failure(what: &str, error: &str) -> Violation {
     let mut lines: Vec<_> = error.trim_end().lines().map(printable).collect();
-    let seen = format!("{what}: {}", lines.first().map_or("", |it| it.trim()));
+    // Python's message comes after its trace.
+    let message = if error.starts_with("Traceback") {
+        lines.last()
+    } else {
+        lines.first()
+    };
+    let seen = format!("{what}: {}", message.map_or("", |it| it.trim()));
     if lines.len() > 2 * TRACE_LINES {
         lines.splice(TRACE_LINES..lines.len() - TRACE_LINES, ["…".to_owned()]);
     } else if lines.len() == 1 {

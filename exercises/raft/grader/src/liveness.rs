@@ -490,8 +490,9 @@ impl Simulation<'_> {
         } else if candidates == 0 && senders(|it| it.role() == Some(Role::PreCandidate)) > 0 {
             (
                 "no pre-vote succeeds",
-                "A node must grant a pre-vote if it would grant the vote and has not heard from a \
-                 leader for an election timeout. A refusal must tell the sender of a newer term.",
+                "A pre-vote's `term` is the sender's current one, not the next. A node must grant it \
+                 if it would grant the vote and has not heard from a leader for an election \
+                 timeout. A refusal must tell the sender of a newer term.",
             )
         } else if candidates > 0 && self.cluster.judge.evidence == Evidence::Writes {
             (

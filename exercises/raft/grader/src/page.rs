@@ -209,18 +209,19 @@ fn fields(heading: &Heading<'_>) -> String {
     let (mut html, book) = (String::new(), book());
     for (label, text, rule) in heading.fields {
         let _ = write!(html, "<dt>{label}</dt><dd>{}", escape(text));
-        if let Some(rule) = rule {
+        if let Some(section) = rule.map(Rule::explanation) {
+            let address = escape(book.as_deref().unwrap_or(LOCAL_BOOK));
             let _ = write!(
                 html,
-                " <a href=\"{}/{}\">Read why in the book</a>{}.",
-                escape(book.as_deref().unwrap_or(LOCAL_BOOK)),
-                rule.explanation(),
-                if book.is_some() {
-                    ""
-                } else {
-                    ", while <code>cargo book</code> runs"
-                }
+                " <a href=\"{address}/{section}\">Read why in the book</a>"
             );
+            if book.is_none() {
+                let _ = write!(
+                    html,
+                    " while <code>cargo book</code> runs, or open <code>{section}</code> in your copy"
+                );
+            }
+            html += ".";
         }
         html += "</dd>\n";
     }

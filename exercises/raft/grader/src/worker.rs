@@ -21,8 +21,9 @@ use crate::page::{Page, Printed};
 pub(crate) const ARGUMENT: &str = "--worker";
 /// How often a job is run if it ends in a way that a busy machine could have caused.
 const ATTEMPTS: usize = 3;
-/// How many of the last lines that the engine printed are kept.
-const MAX_PRINTED: usize = 5_000;
+/// How many of the first lines that the engine printed are kept, and how many of the last. A page
+/// shows the beginning of a wait that fails, and the terminal shows the end.
+const KEPT_PRINTED: (usize, usize) = (4_000, 1_000);
 /// Longer lines are read in pieces, in bytes. The whole run of a case fits.
 const MAX_LINE: u64 = 16 << 20;
 
@@ -49,7 +50,7 @@ pub(crate) struct Finding {
     pub(crate) picture: String,
     pub(crate) trace: String,
     pub(crate) page: Page,
-    /// The last lines that the engine printed during the run that is shown.
+    /// What the engine printed during the run that is shown.
     pub(crate) printed: VecDeque<Printed>,
 }
 
@@ -195,8 +196,8 @@ fn listen(token: &str, mut output: impl BufRead) -> Result<Transcript, String> {
             if let Some(death) = Death::announced_by(line) {
                 transcript.death = Some(death);
             } else if !line.is_empty() && transcript.death.is_none() {
-                if finding.printed.len() == MAX_PRINTED {
-                    finding.printed.pop_front();
+                if finding.printed.len() == KEPT_PRINTED.0 + KEPT_PRINTED.1 {
+                    finding.printed.remove(KEPT_PRINTED.0);
                 }
                 let ((call, node), text) = (transcript.last_call, crate::story::printable(line));
                 finding.printed.push_back(Printed { call, node, text });

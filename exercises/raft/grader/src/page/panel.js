@@ -11,6 +11,8 @@
         const bar = figure.querySelector(".stepper-bar");
         if (panel.parentElement !== bar) {
             bar.prepend(panel);
+            // The arrow keys step only while the figure has the focus.
+            figure.querySelector(".stepper-sheet").focus({ preventScroll: true });
         }
         for (const element of panel.querySelectorAll("[data-from]")) {
             const from = Number(element.dataset.from);

@@ -263,7 +263,7 @@ fn prints_on_standard_output_fail_no_engine() {
     let Some(project) = Project::python() else {
         return;
     };
-    let prints = "print({'term': 1}, '{\"term\": 1}', '', sep='\\n', file=__import__('sys').__stdout__, \
+    let prints = "print({'term': 1}, '{\"log\": {\"outputs\": 1}}', '', sep='\\n', file=__import__('sys').__stdout__, \
                   flush=True)";
     let loads = "print('loading')\nprint('no line break', end='')";
     project.write(

@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::Path;
 
-use super::{FIRST, Project, python_leader_does};
+use super::{FIRST, Project, edited, python_leader_does};
 
 #[test]
 fn a_stack_trace_keeps_its_lines() {
@@ -29,6 +29,18 @@ fn the_page_of_a_crash_has_what_the_fatal_call_printed() {
     project.expect(FIRST, 1, &["Page: run.html"]);
     let page = project.read("run.html");
     assert!(page.contains(": last &lt;words&gt;</li>"), "{page}");
+}
+
+#[test]
+fn the_page_of_a_long_wait_has_the_first_prints() {
+    let Some(project) = Project::python() else {
+        return;
+    };
+    let tick = "def tick(self) -> None:";
+    let prints = format!("{tick}\n        print('at', self.io.now(), 'ms\\n.')");
+    project.write("raft.py", &edited(&project.read("raft.py"), tick, &prints));
+    project.expect(FIRST, 1, &["A leader emerges"]);
+    assert!(project.read("run.html").contains("n1: at 10 ms"));
 }
 
 #[test]

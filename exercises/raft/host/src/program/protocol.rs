@@ -1,11 +1,13 @@
 //! The lines that a host and a program exchange. The book's page "The engine protocol" is their
 //! specification.
 
+use std::collections::BTreeMap;
+
 use course_api::host::{self, Effect, Write};
 use course_api::{
     Answer, Command, CustomMessage, Disk, Entry, Index, Io, Message, Millis, NodeId, Snapshot, Term,
 };
-use serde::de::DeserializeOwned;
+use serde::de::{DeserializeOwned, IgnoredAny};
 use serde::{Deserialize, Serialize};
 
 pub(super) const VERSION: u64 = 1;
@@ -27,8 +29,15 @@ impl Reply for Greeting {
 impl Reply for Response {
     /// The line must begin with it, because an engine may print its answers for debugging.
     fn start_in(line: &[u8]) -> Option<usize> {
-        let is_object = line.trim_ascii_start().starts_with(b"{");
-        (is_object && find(line, b"\"outputs\"").is_some()).then_some(0)
+        if line.starts_with(b"{\"outputs\"") {
+            return Some(0);
+        }
+        find(line, b"\"outputs\"")?;
+        let is_answer = match serde_json::from_reader::<_, BTreeMap<String, IgnoredAny>>(line) {
+            Ok(fields) => fields.contains_key("outputs"),
+            Err(_) => line.starts_with(b"{\""),
+        };
+        is_answer.then_some(0)
     }
 }
 
