@@ -4,21 +4,20 @@
 //! disk.
 
 use std::fmt;
-use std::fs;
-use std::io::{self, BufRead};
-use std::path::Path;
+use std::fs::{self, File};
+use std::io::{self, BufRead, Read};
+use std::path::{Path, PathBuf};
 use std::time::{Duration, UNIX_EPOCH};
 
 use raft_kv_server::backup::{self, HashCheck, InitialCluster, Origin};
+use raft_kv_server::server::member_directory;
 use raft_kv_server::state::State;
 use raft_kv_store::api::{Keys, Range, Revision};
 use raft_kv_store::{bump_revision, snapshot_revision};
 use raft_node::Machine;
 use raft_node::offline::{self, Reach};
-use raft_node::store::layout::IDENTITY;
 
-/// A file that marks a directory as the target of a restore in progress.
-const RESTORING: &str = "restoring";
+use crate::exchange::RESTORE;
 
 /// The first revision that some clients cannot handle: Lua's JSON library keeps 14 digits.
 pub(crate) const LONG_REVISION: Revision = 100_000_000_000_000;
@@ -147,62 +146,76 @@ pub fn restore_with(
     options: &RestoreOptions,
     scratch: &Path,
 ) -> io::Result<Report> {
-    if directory.join(RESTORING).exists() && !directory.join(IDENTITY).exists() {
-        discard(directory)?;
-    }
-    let mut files = directory.read_dir().into_iter().flatten().flatten();
-    if files.any(|file| file.file_name() != "lost+found") {
-        let why = format!(
-            "{} is not empty; move it aside, or choose another directory",
-            directory.display()
-        );
-        return Err(io::Error::other(why));
-    }
-    let (state, report) = unpack(file, options, scratch)?;
+    let check_empty = || {
+        let mut files = directory.read_dir().into_iter().flatten().flatten();
+        if files.any(|file| file.file_name() != "lost+found" && file.file_name() != "restore.tmp") {
+            let place = directory.display();
+            let why = format!("{place} is not empty; move it aside, or choose another directory");
+            return Err(io::Error::other(why));
+        }
+        Ok(())
+    };
+    check_empty()?;
     let is_new = !directory.exists();
     crate::system::create_private(directory)?;
-    // This fails if another restore has begun meanwhile, whose files must stay.
-    let marker = fs::File::create_new(directory.join(RESTORING)).map(drop);
-    let created = marker.and_then(|()| create_member(state, options.cluster.as_ref(), directory));
-    if created.is_err() && is_new {
+    let restored = RESTORE.run(directory, |member, _| {
+        // Another restore may have finished meanwhile.
+        check_empty().and_then(|()| create_member(file, member, options, scratch))
+    });
+    if restored.is_err() && is_new {
         let _ = fs::remove_dir(directory);
     }
-    created.map(|cluster| Report { cluster, ..report })
+    restored
 }
 
-/// Writes the member into a directory that contains only [`RESTORING`], or leaves it empty.
-fn create_member(
-    state: State,
-    cluster: Option<&InitialCluster>,
-    directory: &Path,
-) -> io::Result<Option<u64>> {
-    let created = match cluster {
-        Some(cluster) => backup::create_member_of(cluster, state, directory).map(Some),
-        None => backup::create_member(state, directory).map(|()| None),
+/// Writes the files of a member into the directory `member` itself.
+pub(crate) fn create_member(
+    file: &Path,
+    member: &Path,
+    options: &RestoreOptions,
+    scratch: &Path,
+) -> io::Result<Report> {
+    let (state, report) = unpack(file, options, scratch)?;
+    let created = match &options.cluster {
+        Some(cluster) => backup::create_member_of(cluster, state, member).map(Some),
+        None => backup::create_member(state, member).map(|()| None),
     };
-    let id = created.map_err(|why| {
-        let _ = discard(directory);
-        io::Error::other(why)
-    })?;
-    fs::remove_file(directory.join(RESTORING)).map(|()| id)
+    let cluster = created.map_err(io::Error::other)?;
+    Ok(Report { cluster, ..report })
 }
 
-/// Deletes the files of an unfinished restore. The marker goes last, so this can be repeated.
-fn discard(directory: &Path) -> io::Result<()> {
-    for file in directory.read_dir()? {
-        let file = file?;
-        let name = file.file_name().to_string_lossy().into_owned();
-        let kind = name.rsplit('.').next().unwrap_or_default();
-        let is_ours = ["tmp", "log", "snapshot"].contains(&kind)
-            || [IDENTITY, "peers.txt", "lock"].contains(&&*name);
-        if is_ours {
-            fs::remove_file(file.path())?;
-        }
+/// Whether `file` is a copy of the store of a member of this program.
+pub(crate) fn is_store(file: &Path) -> bool {
+    let mut magic = [0; 4];
+    let read = File::open(file).and_then(|mut file| file.read_exact(&mut magic));
+    read.is_ok() && magic == *b"redb"
+}
+
+/// Returns `file`, or a backup that is made from it if it is a copy of a store.
+fn as_backup(file: &Path, hash_check: HashCheck, scratch: &Path) -> io::Result<PathBuf> {
+    if !is_store(file) {
+        return Ok(file.to_owned());
     }
-    fs::remove_file(directory.join(RESTORING))
+    let refuse = |why| {
+        let remedy = "Use `etcdctl snapshot save`, or `raft-kv salvage` on the data directory";
+        io::Error::other(format!("this is a member's store, {why}. {remedy}"))
+    };
+    if hash_check == HashCheck::Required {
+        return Err(refuse("which can lack writes and needs --skip-hash-check"));
+    }
+    // Opening a store can change its file.
+    let (copy, path) = (tempfile::tempdir_in(scratch)?, scratch.join("converted"));
+    let mut target = File::create(copy.path().join("store.redb"))?;
+    io::copy(&mut File::open(file)?, &mut target)?;
+    let (state, _) = State::open(copy.path())?;
+    if state.reader().view()?.revision() <= 1 {
+        return Err(refuse("in which no write had been saved yet"));
+    }
+    backup::save_state(&state, &mut File::create_new(&path)?).map(|()| path)
 }
 
 fn unpack(file: &Path, options: &RestoreOptions, scratch: &Path) -> io::Result<(State, Report)> {
+    let file = &as_backup(file, options.hash_check, scratch)?;
     let (mut image, origin) = backup::open_with(file, options.hash_check)?;
     let revision = snapshot_revision(image.fill_buf()?)?;
     let bump = match options.bump {
@@ -282,12 +295,16 @@ pub fn salvage(directory: &Path, file: &Path, scratch: &Path) -> io::Result<(Sum
             file.display()
         )));
     }
-    let salvaged = offline::salvage_in(directory, scratch, |state: &State, reach| {
-        let mut unfinished = tempfile::NamedTempFile::new_in(scratch)?;
-        backup::save_state(state, unfinished.as_file_mut())?;
-        let summary = Summary::of(state)?;
-        unfinished.persist_noclobber(file)?;
-        Ok((summary, reach))
-    });
+    let salvaged = offline::salvage_in(
+        &member_directory(directory),
+        scratch,
+        |state: &State, reach| {
+            let mut unfinished = tempfile::NamedTempFile::new_in(scratch)?;
+            backup::save_state(state, unfinished.as_file_mut())?;
+            let summary = Summary::of(state)?;
+            unfinished.persist_noclobber(file)?;
+            Ok((summary, reach))
+        },
+    );
     salvaged.map_err(io::Error::other)?
 }

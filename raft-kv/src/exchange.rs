@@ -1,163 +1,200 @@
-//! Replaces the member in a data directory, in a way that survives a crash.
+//! Puts a member's files in place, in a way that survives a crash.
 //!
-//! The directory may be a mount point, so its files are exchanged one by one. The name of the
-//! subdirectory with the new files records the progress, and any start finishes the exchange:
+//! The subdirectory `member` appears through one rename, so it is complete or missing. The names of
+//! other subdirectories record the progress, and any start finishes the work:
 //!
 //! | subdirectory | contents |
 //! |---|---|
-//! | `NAME.tmp` | the new member, while it is built |
-//! | `NAME.new` | the complete new member, while the old files are moved out |
-//! | `NAME.out` | the old files that have been moved out so far |
-//! | `NAME.in` | the rest of the new member, while its files are moved in |
-//! | `before-NAME`, `before-NAME-2`, … | the old files of each exchange. They may be the last copy of acknowledged writes, so only the operator deletes them |
+//! | `NAME.tmp` | a new member, while it is built |
+//! | `NAME.new` | the complete new member. It counts only once the old `member` is gone |
+//! | `NAME.out` | the files of a flat directory, while they are set aside |
+//! | `NAME.in` | the files of a flat directory, while they are collected to become `member` |
+//! | `before-NAME`, `before-NAME-2`, … | a replaced member. It may be the last copy of acknowledged writes, so only the operator deletes it |
 
 use std::fs::{self, File};
 use std::io;
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
+use raft_kv_server::formats::MEMBER_DIRECTORY_SINCE_VERSION;
+use raft_kv_server::member::Member;
 use raft_node::store::layout::{self, IDENTITY};
 
 use crate::system::create_private;
 
-/// The file that a running node keeps locked.
-const LOCK: &str = "lock";
-
-/// One reason to replace a member.
-pub(crate) struct Exchange {
-    name: &'static str,
-    /// The subdirectory that the new member is made from. It is moved out with the old files.
-    source: Option<&'static str>,
-}
+/// One reason to put a member in place.
+#[derive(PartialEq)]
+pub(crate) struct Exchange(&'static str);
 
 /// The exchange for `--force-new-cluster`.
-pub(crate) const FORCE: Exchange = Exchange {
-    name: "force-new-cluster",
-    source: None,
-};
+pub(crate) const FORCE: Exchange = Exchange("force-new-cluster");
 
-/// The exchange for what `etcdutl snapshot restore` has written.
-pub(crate) const RESTORE: Exchange = Exchange {
-    name: "restore",
-    source: Some("member"),
-};
+/// The exchange for `raft-kv restore`, and for what `etcdutl snapshot restore` has written.
+pub(crate) const RESTORE: Exchange = Exchange("restore");
+
+/// The move out of the flat layout.
+const UPGRADE: Exchange = Exchange("upgrade");
+
+/// Finishes what a crash has interrupted, and a move that [`plan_move`] has planned.
+pub(crate) fn finish(data: &Path) -> io::Result<()> {
+    let _busy = lock(data)?;
+    [FORCE, RESTORE, UPGRADE]
+        .iter()
+        .try_for_each(|exchange| exchange.finish(data))
+}
+
+/// Plans to move the files of a flat directory, if the cluster's version rules out a rollback. They
+/// cannot move while the member runs. Returns whether there is nothing left to plan.
+pub(crate) fn plan_move(data: &Path, member: &Member) -> bool {
+    // With `snap/db`, this is a `member` that the operator has passed as the data directory.
+    let is_flat = data.join(IDENTITY).exists() && data.join("store.redb").exists();
+    !is_flat
+        || member.cluster_version() >= MEMBER_DIRECTORY_SINCE_VERSION
+            && create_private(&UPGRADE.stage(data, "in")).is_ok()
+}
+
+/// Calls [`plan_move`] until it succeeds, so that the files also move if the member is killed.
+pub(crate) async fn await_move(data: &Path, member: &Member) -> std::convert::Infallible {
+    while !plan_move(data, member) {
+        tokio::time::sleep(Duration::from_millis(100)).await;
+    }
+    if data.join(IDENTITY).exists() && UPGRADE.stage(data, "in").exists() {
+        tracing::info!("the next restart moves the files into the subdirectory `member`");
+    }
+    std::future::pending().await
+}
 
 impl Exchange {
-    /// Gives the old files a name that no earlier exchange is using, and tells the operator.
-    fn set_aside(&self, directory: &Path, old: &Path) -> io::Result<()> {
-        let name = self.name;
-        let (mut kept, mut number) = (directory.join(format!("before-{name}")), 1);
-        while kept.try_exists()? {
-            number += 1;
-            kept = directory.join(format!("before-{name}-{number}"));
-        }
-        fs::rename(old, &kept)?;
-        let place = kept.display();
-        if kept.join(IDENTITY).exists() {
-            tracing::warn!(
-                "{name} has replaced the member in this directory. Its data is now in {place}, \
-                 which may be the last copy of its writes. Delete that once you no longer need it"
-            );
-        } else {
-            tracing::info!("delete {place} once you no longer need the old files");
-        }
-        Ok(())
+    fn stage(&self, data: &Path, extension: &str) -> PathBuf {
+        data.join(self.0).with_extension(extension)
     }
 
-    fn stage(&self, directory: &Path, extension: &str) -> PathBuf {
-        directory.join(self.name).with_extension(extension)
-    }
-
-    /// Whether the next start will [`finish`](Exchange::finish) an exchange.
-    pub(crate) fn is_unfinished(&self, directory: &Path) -> bool {
-        self.stage(directory, "new").exists() || self.stage(directory, "in").exists()
-    }
-
-    /// Replaces the member with the one that `build` creates. `build` gets the path for the new
-    /// member, and an empty directory for temporary files. If it fails, the old member stays.
+    /// Puts the member that `build` creates in place. `build` gets the directory for its files, and
+    /// an empty one for temporary files. If it fails, nothing changes.
     pub(crate) fn run<T>(
         &self,
-        directory: &Path,
+        data: &Path,
         build: impl FnOnce(&Path, &Path) -> io::Result<T>,
     ) -> io::Result<T> {
-        // Leave the directory of a running member alone.
-        drop(lock(directory)?);
-        // An interrupted exchange of the other kind would later overwrite the new files.
-        FORCE.finish(directory)?;
-        RESTORE.finish(directory)?;
-        let work = self.stage(directory, "tmp");
+        let _busy = lock(data)?;
+        let (work, member) = (self.stage(data, "tmp"), data.join("member"));
         remove_if_there(&work)?;
-        let [member, scratch] = ["member", "scratch"].map(|name| work.join(name));
-        let staged = create_private(&scratch).and_then(|()| {
-            let result = build(&member, &scratch)?;
-            fs::rename(member, self.stage(directory, "new"))?;
-            sync(directory).map(|()| result)
-        });
+        let [new, scratch, old] = ["new", "scratch", "old"].map(|name| work.join(name));
+        let exchange = || {
+            for directory in [&work, &scratch, &new, &new.join("snap")] {
+                create_private(directory)?;
+            }
+            let result = build(&new, &scratch)?;
+            if !member.exists() && !data.join(IDENTITY).exists() {
+                return rename(&new, &member).map(|()| result);
+            }
+            rename(&new, &self.stage(data, "new"))?;
+            if *self == RESTORE {
+                // This is what `etcdutl` has written, and the new member has the same data.
+                rename(&member, &old)?;
+            } else if member.exists() {
+                self.set_aside(data, &member)?;
+            }
+            self.finish(data).map(|()| result)
+        };
+        let result = exchange();
         let _ = fs::remove_dir_all(work);
-        let result = staged?;
-        self.finish(directory).map(|()| result)
+        result
     }
 
-    /// Exchanges the old member for the new one, if there is one. This can be repeated after a crash.
-    pub(crate) fn finish(&self, directory: &Path) -> io::Result<()> {
-        if !self.is_unfinished(directory) {
-            return Ok(());
+    /// Takes the remaining steps. This can be repeated after a crash.
+    fn finish(&self, data: &Path) -> io::Result<()> {
+        let [work, new, old, moving] = ["tmp", "new", "out", "in"].map(|it| self.stage(data, it));
+        if new.is_dir() && (old.is_dir() || data.join(IDENTITY).exists()) {
+            collect(data, &old)?;
         }
-        let _lock = lock(directory)?;
-        let [built, old, moving] = ["new", "out", "in"].map(|stage| self.stage(directory, stage));
-        if built.exists() {
-            create_private(&old)?;
-            move_files(directory, &old, |name| {
-                belongs_to_member(name) || Some(name) == self.source
-            })?;
-            fs::rename(built, &moving)?;
-            sync(directory)?;
+        if old.is_dir() {
+            self.set_aside(data, &old)?;
         }
-        if old.exists() {
-            self.set_aside(directory, &old)?;
+        let member = data.join("member");
+        if moving.is_dir() {
+            // An installer may have created an empty one.
+            let _ = fs::remove_dir(&member);
         }
-        move_files(&moving, directory, |_| true)?;
-        fs::remove_dir_all(moving)?;
-        sync(directory)
+        if member.symlink_metadata().is_ok() {
+            remove_if_there(&new)?;
+        } else if new.is_dir() {
+            rename(&new, &member)?;
+        } else if moving.is_dir() {
+            collect(data, &moving)?;
+            rename(&moving, &member)?;
+            tracing::info!("moved the member's files to {}", member.display());
+        }
+        remove_if_there(&work)
+    }
+
+    /// Gives the old files a name that no earlier exchange is using, and tells the operator.
+    fn set_aside(&self, data: &Path, old: &Path) -> io::Result<()> {
+        let name = self.0;
+        let (mut kept, mut number) = (data.join(format!("before-{name}")), 1);
+        while kept.try_exists()? {
+            number += 1;
+            kept = data.join(format!("before-{name}-{number}"));
+        }
+        rename(old, &kept)?;
+        tracing::warn!(
+            "{name} has replaced the member in this directory. Its data is now in {}, which may \
+             be the last copy of its writes. Delete that once you no longer need it",
+            kept.display()
+        );
+        Ok(())
     }
 }
 
-fn lock(directory: &Path) -> io::Result<File> {
-    let lock = File::options()
-        .append(true)
-        .create(true)
-        .open(directory.join(LOCK))?;
-    lock.try_lock().map_err(|error| match error {
-        fs::TryLockError::WouldBlock => {
-            io::Error::other("a member is running in it. Stop that first")
-        }
-        fs::TryLockError::Error(error) => error,
-    })?;
-    Ok(lock)
-}
-
-/// Other files, such as a configuration file, stay where they are.
-fn belongs_to_member(name: &str) -> bool {
-    name == IDENTITY
-        || name.starts_with("store.")
-        || layout::is_data(name)
-        || layout::precedes_identity(name)
-}
-
-fn move_files(from: &Path, to: &Path, is_wanted: impl Fn(&str) -> bool) -> io::Result<()> {
-    for file in from.read_dir()?.collect::<io::Result<Vec<_>>>()? {
-        let name = file.file_name();
-        if name != LOCK && is_wanted(&name.to_string_lossy()) {
-            fs::rename(file.path(), to.join(name))?;
-        }
+/// Moves the member's files out of a flat directory. Other files, such as a configuration file, stay.
+fn collect(data: &Path, to: &Path) -> io::Result<()> {
+    let _stopped = lock(&data.join("lock"))?;
+    create_private(to)?;
+    create_private(&to.join("snap"))?;
+    let names = data.read_dir()?.map(|file| Ok(file?.file_name()));
+    let mut names = names.collect::<io::Result<Vec<_>>>()?;
+    // Without the identity, no program starts from the files that are left.
+    names.sort_by_key(|name| name != IDENTITY);
+    for name in names.iter().filter_map(|name| name.to_str()) {
+        let new_name = match name {
+            "store.redb" => "snap/db",
+            "store.redb.checksums" => "snap/db.checksums",
+            "store.reserve" => "snap/db.reserve",
+            "store.restoring" => "snap/db.restoring",
+            IDENTITY | "reserve" | crate::force::MARKER | crate::address::SOURCE => name,
+            _ if name != "lock" && (layout::is_data(name) || layout::precedes_identity(name)) => {
+                name
+            }
+            _ => continue,
+        };
+        rename(&data.join(name), &to.join(new_name))?;
     }
-    sync(to).and_then(|()| sync(from))
+    let _ = fs::remove_file(data.join("lock"));
+    Ok(())
+}
+
+/// Locks a file or a directory, if it exists and the system can lock it.
+fn lock(path: &Path) -> io::Result<Option<File>> {
+    // NFS locks only files that are open for writing.
+    let file = File::options().append(true).open(path);
+    let file = file.or_else(|_| File::open(path)).ok();
+    if let Some(Err(fs::TryLockError::WouldBlock)) = file.as_ref().map(File::try_lock) {
+        return Err(io::Error::other("another process is using it"));
+    }
+    Ok(file)
+}
+
+fn rename(from: &Path, to: &Path) -> io::Result<()> {
+    fs::rename(from, to)?;
+    let mut parents = [to, from].into_iter().filter_map(Path::parent);
+    parents.try_for_each(sync)
 }
 
 fn remove_if_there(directory: &Path) -> io::Result<()> {
-    match fs::remove_dir_all(directory) {
-        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
-        removed => removed,
+    if directory.is_dir() {
+        fs::remove_dir_all(directory)?;
     }
+    Ok(())
 }
 
 pub(crate) fn sync(directory: &Path) -> io::Result<()> {
@@ -166,61 +203,4 @@ pub(crate) fn sync(directory: &Path) -> io::Result<()> {
         File::open(directory)?.sync_all()?;
     }
     Ok(())
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    const BUILT: &str = "force-new-cluster.new";
-    const MOVING: &str = "force-new-cluster.in";
-    const OUT: &str = "force-new-cluster.out";
-    const EARLIER: &str = "before-force-new-cluster";
-    const OLD: &str = "before-force-new-cluster-2";
-
-    #[test]
-    fn a_restore_after_an_interrupted_exchange_sets_that_member_aside() -> io::Result<()> {
-        let directory = tempfile::tempdir()?;
-        let path = |name| directory.path().join(name);
-        let create = |member: &Path, vote| {
-            fs::create_dir(member).and_then(|()| fs::write(member.join(IDENTITY), vote))
-        };
-        create(&path(MOVING), "forced")?;
-        RESTORE.run(directory.path(), |member, _| create(member, "restored"))?;
-        FORCE.finish(directory.path())?;
-        assert_eq!(fs::read_to_string(path("vote"))?, "restored");
-        assert_eq!(fs::read_to_string(path("before-restore/vote"))?, "forced");
-        Ok(())
-    }
-
-    #[test]
-    fn an_interrupted_exchange_is_finished_by_any_start() -> io::Result<()> {
-        // Where the vote and the store of the old and the new member are after a crash.
-        for (old, new) in [
-            (["", ""], [BUILT, BUILT]),
-            ([OUT, ""], [BUILT, BUILT]),
-            ([OUT, OUT], [MOVING, MOVING]),
-            ([OLD, OLD], [MOVING, MOVING]),
-            ([OLD, OLD], ["", MOVING]),
-        ] {
-            let directory = tempfile::tempdir()?;
-            let path = |place: &str, name: &str| directory.path().join(place).join(name);
-            let names = [IDENTITY, "store.redb"];
-            for (places, contents) in [([EARLIER; 2], "earlier"), (old, "old"), (new, "new")] {
-                for (place, name) in places.into_iter().zip(names) {
-                    fs::create_dir_all(path(place, ""))?;
-                    fs::write(path(place, name), contents)?;
-                }
-            }
-            fs::write(path("", "etcd.yml"), "")?;
-            FORCE.finish(directory.path())?;
-            for name in names {
-                assert_eq!(fs::read_to_string(path("", name))?, "new");
-                assert_eq!(fs::read_to_string(path(OLD, name))?, "old");
-                assert_eq!(fs::read_to_string(path(EARLIER, name))?, "earlier");
-            }
-            assert!(path("", "etcd.yml").exists() && !path(MOVING, "").exists());
-        }
-        Ok(())
-    }
 }

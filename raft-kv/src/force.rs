@@ -11,17 +11,15 @@ use std::net::{TcpStream, ToSocketAddrs};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use raft_kv_server::server::Settings;
-use raft_node::disk::RealDirectory;
+use raft_kv_server::server::{Settings, member_directory, stored_members};
 use raft_node::store::layout;
-use raft_node::store::{PeerFile, PeerStore, StableFile};
 use raft_node::transport::bind_tcp;
 
-use crate::backup;
+use crate::backup::{self, RestoreOptions};
 use crate::exchange::{FORCE, sync};
 
 /// A file that exists if the previous start had the flag. It lists the former peers.
-const MARKER: &str = "force-new-cluster.txt";
+pub(crate) const MARKER: &str = "force-new-cluster.txt";
 
 /// How long a former peer may take to accept a connection.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
@@ -45,9 +43,8 @@ pub enum ForceError {
 
 /// Prepares the directory for a start with or without the flag. With it, returns the former peers.
 pub(crate) fn prepare(settings: &Settings, is_forced: bool) -> Result<Vec<String>, ForceError> {
-    let directory = &settings.directory;
-    let failed = |error| ForceError::Failed(directory.clone(), error);
-    FORCE.finish(directory).map_err(failed)?;
+    let (data, directory) = (&settings.directory, &member_directory(&settings.directory));
+    let failed = |error| ForceError::Failed(data.clone(), error);
     let marker = directory.join(MARKER);
     if !is_forced {
         if marker.exists() {
@@ -80,10 +77,14 @@ pub(crate) fn prepare(settings: &Settings, is_forced: bool) -> Result<Vec<String
         return Err(ForceError::PeerRuns(peer.clone()));
     }
     tracing::info!("copying the data for a new cluster");
-    let built = FORCE.run(directory, |member, scratch| {
+    let built = FORCE.run(data, |member, scratch| {
         let file = scratch.join("backup");
         backup::salvage(directory, &file, scratch)?;
-        let summary = backup::restore(&file, member, Some(0), scratch)?;
+        let options = RestoreOptions {
+            bump: Some(0),
+            ..RestoreOptions::default()
+        };
+        let summary = backup::create_member(&file, member, &options, scratch)?.summary;
         copy_token(directory, member)?;
         write_marker(member, &peers).map(|()| summary)
     });
@@ -96,7 +97,8 @@ pub(crate) fn prepare(settings: &Settings, is_forced: bool) -> Result<Vec<String
 }
 
 /// Notes that a member has started with the flag, also if the flag had nothing to act on.
-pub(crate) fn remember(directory: &Path) -> Result<(), ForceError> {
+pub(crate) fn remember(data: &Path) -> Result<(), ForceError> {
+    let directory = &member_directory(data);
     if directory.join(MARKER).exists() {
         return Ok(());
     }
@@ -121,11 +123,9 @@ fn write_marker(directory: &Path, peers: &[String]) -> io::Result<()> {
 }
 
 fn former_peers(settings: &Settings) -> io::Result<Vec<String>> {
-    let files = RealDirectory::open(&settings.directory)?;
-    let saved = StableFile::inspect(&files).map_err(io::Error::other)?;
-    let mut peers = PeerFile::new(files).load().map_err(io::Error::other)?;
+    let (identity, mut peers) = stored_members(&settings.directory)?;
     let own = settings.advertised.as_ref().unwrap_or(&settings.peers);
-    peers.retain(|id, address| saved.is_none_or(|it| it.identity.node != *id) && address != own);
+    peers.retain(|id, address| identity.node != *id && address != own);
     Ok(peers.into_values().collect())
 }
 

@@ -11,6 +11,7 @@
 //! | [`logs`] | the log, as text or JSON |
 //! | [`system`] | signals, the terminal, systemd, and file limits |
 
+mod address;
 pub mod backup;
 pub mod cli;
 mod exchange;

@@ -17,6 +17,9 @@ use tracing_subscriber::filter::Targets;
 use tracing_subscriber::fmt::writer::BoxMakeWriter;
 use tracing_subscriber::prelude::*;
 
+/// The target of the error that ends the program. In JSON, its level is `fatal`, as in etcd.
+pub(crate) const FATAL: &str = "raft_kv::fatal";
+
 /// The format of log messages.
 #[derive(Clone, Copy, Debug, ValueEnum)]
 pub enum Format {
@@ -99,7 +102,8 @@ fn start_writer(format: Format, level: LevelFilter, writer: BoxMakeWriter) {
     }
 }
 
-/// Logs the line that etcd's scripts wait for. As in etcd, it means that a majority has answered.
+/// Logs the lines that etcd's scripts wait for, once a majority has answered. Bitnami's image takes
+/// the second one as proof that this member has not been removed.
 pub(crate) async fn report_readiness(member: Member) {
     while member.catch_up().await.is_err() {
         if member.node().status().await.is_none() {
@@ -108,6 +112,15 @@ pub(crate) async fn report_readiness(member: Member) {
         tokio::time::sleep(Duration::from_millis(100)).await;
     }
     tracing::info!("ready to serve client requests");
+    while let Some(status) = member.node().status().await {
+        if let Some(peer) = status.reachable.iter().find(|id| **id != member.id()) {
+            return tracing::info!(
+                peer,
+                "established TCP streaming connection with remote peer"
+            );
+        }
+        tokio::time::sleep(Duration::from_secs(1)).await;
+    }
 }
 
 /// Logs each change of the leader, until the node stops.

@@ -18,7 +18,7 @@ use raft_node::Builder;
 use crate::force::{self, ForceError};
 use crate::options::{Certificates, TlsOptions};
 use crate::tls::{Connections, CredentialsError, PeerAddresses, Peers};
-use crate::{logs, restored, system};
+use crate::{address, exchange, logs, restored, system};
 
 /// How to run a member.
 pub struct Plan {
@@ -41,6 +41,7 @@ impl Plan {
     pub fn new(settings: Settings, listener: Option<TcpListener>, join: Option<String>) -> Self {
         let mut serve = ServeOptions::default();
         serve.listeners = listener.map(|listener| vec![listener]);
+        serve.uses_member_directory = true;
         serve.api.election_timeout = settings.heartbeat.saturating_mul(10);
         // Stopping must not cut off a request that could still succeed.
         serve.limits.last_calls = serve.api.request_timeout();
@@ -96,11 +97,15 @@ pub enum RunError {
     /// What `etcdutl` has restored into this directory cannot be converted.
     #[error("cannot convert the data that etcdutl has restored in {0}: {1}")]
     Restored(PathBuf, io::Error),
+    /// The member's files in this directory cannot be put in place.
+    #[error("cannot move the member's files in {0}: {1}")]
+    Move(PathBuf, io::Error),
 }
 
 /// Runs a member until Ctrl-C or SIGTERM. Once it serves clients, calls `on_start` with the server
 /// and its client URLs.
 pub async fn run(plan: Plan, on_start: impl FnOnce(&Server, &str)) -> Result<Ending, RunError> {
+    let data = plan.settings.directory.clone();
     let mut signal = std::pin::pin!(system::signal());
     let (server, gossip, urls) = tokio::select! {
         // Poll this first, so that the program listens for signals before it says that it is ready.
@@ -122,6 +127,7 @@ pub async fn run(plan: Plan, on_start: impl FnOnce(&Server, &str)) -> Result<End
 
     let ending = tokio::select! {
         () = signal => Ok(Ending::Signal),
+        never = exchange::await_move(&data, server.member()) => match never {},
         why = server.stopped_because() => if server.is_removed() {
             Ok(Ending::Removed(why))
         } else {
@@ -133,14 +139,20 @@ pub async fn run(plan: Plan, on_start: impl FnOnce(&Server, &str)) -> Result<End
     if let Some(gossip) = gossip {
         gossip.stop().await;
     }
+    exchange::plan_move(&data, server.member());
     server.stop().await;
+    // Operators and their scripts look at the directory before the next start.
+    if let Err(error) = exchange::finish(&data) {
+        tracing::warn!("{}", RunError::Move(data, error));
+    }
     ending
 }
 
 /// Returns the server, its gossip, and its client URLs.
 async fn start(plan: Plan) -> Result<(Server, Option<Gossip>, String), RunError> {
     let (directory, mut serve) = (plan.settings.directory.clone(), plan.serve);
-    // This comes first, because nothing may be written to a directory on which etcd has run.
+    exchange::finish(&directory).map_err(|error| RunError::Move(directory.clone(), error))?;
+    // This comes early, because nothing may be written to a directory on which etcd has run.
     let restore = restored::inspect(&directory).map_err(StartError::from)?;
     let certificates = Certificates::load(&plan.tls, &plan.settings, &plan.peers)?;
     let Certificates { clients, peers, .. } = &certificates;
@@ -157,8 +169,10 @@ async fn start(plan: Plan) -> Result<(Server, Option<Gossip>, String), RunError>
 
     let (settings, is_forced) = (startup.settings.clone(), plan.force_new_cluster);
     let preparing = tokio::task::spawn_blocking(move || {
-        restored::convert(&settings.directory, restore)
-            .map_err(|error| RunError::Restored(settings.directory.clone(), error))?;
+        if let Some(members) = restore {
+            restored::convert(&settings.directory, members)
+                .map_err(|error| RunError::Restored(settings.directory.clone(), error))?;
+        }
         force::prepare(&settings, is_forced).map_err(RunError::from)
     });
     let former_peers = preparing
@@ -174,7 +188,7 @@ async fn start(plan: Plan) -> Result<(Server, Option<Gossip>, String), RunError>
         let discovery = attach(gossip.discover(&directory, &startup.settings.peers));
         prepared = Some(discovery.await.map_err(StartError::System)??);
     }
-    let urls = startup.settings.client_urls.join(",");
+    let settings = startup.settings.clone();
     let starting = startup.start(|node| {
         let mut node = node.max_cluster_version(plan.max_cluster_version);
         if plan.max_cluster_version < RESERVATIONS_SINCE_VERSION {
@@ -196,11 +210,13 @@ async fn start(plan: Plan) -> Result<(Server, Option<Gossip>, String), RunError>
     let server = starting.await?;
     peers.follow(Box::new(updated_addresses(server.member())));
     certificates.save();
+    address::remember(&settings);
     if is_forced {
         force::remember(&directory)?;
     }
     let node = server.member().node().clone();
     let gossip = attach(async { prepared.map(|prepared| prepared.run(node)) });
+    let urls = settings.client_urls.join(",");
     Ok((server, gossip.await.map_err(StartError::System)?, urls))
 }
 

@@ -10,6 +10,7 @@ use std::time::Duration;
 
 use raft_node::disk::RealDirectory;
 use raft_node::store::StableFile;
+use raft_node::store::layout::IDENTITY;
 use raft_node::transport::Transport;
 use raft_node::{Builder, Machine, Node, Stores};
 use tokio::time::sleep;
@@ -218,7 +219,9 @@ async fn bind(listen: &str, wire: &Wire) -> Result<Socket, Error> {
 
 /// Whether the node in a data directory belongs to a cluster.
 fn has_cluster(directory: &Path) -> Result<bool, Error> {
-    let opened = RealDirectory::open(directory);
+    // `raft-kv` keeps the node's files in this subdirectory.
+    let inner = Some(directory.join("member")).filter(|it| it.join(IDENTITY).exists());
+    let opened = RealDirectory::open(inner.as_deref().unwrap_or(directory));
     let opened = opened.map_err(|error| Error::Directory(directory.to_owned(), error))?;
     let saved = StableFile::inspect(&opened)?;
     Ok(saved.is_some_and(|saved| saved.identity.cluster != 0))

@@ -8,6 +8,7 @@
 //! | the times of carried leases | [`LEASE_CALLS_SINCE_VERSION`] | little-endian integers | `state/carried.rs` |
 //! | calls to the leader about leases | [`LEASE_CALLS_SINCE_VERSION`] | `bincode` | `member/leases/calls.rs` |
 //! | a command with its user, before there were headers | [`CHECKED_SINCE_VERSION`] | `bincode`, within a record update | `state/checked.rs` |
+//! | the places of a member's files | [`MEMBER_DIRECTORY_SINCE_VERSION`] | | `server/directory.rs` |
 //! | the store's file | `key-value store 1` or `2` | `redb` tables | `tables.rs` in `raft-kv-store` |
 //! | a snapshot of the store | `key-value store\x01` | length-prefixed records | `snapshot.rs` in `raft-kv-store` |
 //! | a backup | [`ETCD_BACKUPS_SINCE_VERSION`] | etcd's bbolt database, SHA-256 | [`backup`](crate::backup) |
@@ -57,6 +58,9 @@ pub const HEADERS_SINCE_VERSION: u32 = 4;
 /// The first cluster version in which members call the leader to renew leases in its memory, and
 /// in which the time of a lease is carried from one leader to the next.
 pub const LEASE_CALLS_SINCE_VERSION: u32 = 4;
+
+/// The first cluster version whose members keep their files in the subdirectory `member`.
+pub const MEMBER_DIRECTORY_SINCE_VERSION: u32 = 5;
 
 /// Marks a record update as a command with its user, in the cluster versions 2 and 3. No real
 /// record can have this name.

@@ -12,11 +12,13 @@ use std::process::ExitCode;
 use clap::error::ErrorKind;
 use clap::{CommandFactory, FromArgMatches, Parser};
 use raft_kv_server::proto::VERSION;
-use raft_kv_server::server::{Server, runtime};
+use raft_kv_server::server::{Server, StartError, runtime};
+use raft_node::StartErrorKind;
 
+use crate::logs::FATAL;
 use crate::options::Options;
 use crate::options::etcd::{self, Findings, Request};
-use crate::run::{Ending, run};
+use crate::run::{Ending, RunError, run};
 use crate::system::{release_freed_memory_promptly, say};
 use commands::Command;
 
@@ -113,13 +115,22 @@ async fn serve(options: Options, findings: Findings) -> Result<(), ()> {
     started.unwrap_or_else(|why| invalid(why));
     findings.log();
     let plan = options.plan().unwrap_or_else(|why| invalid(why));
-    match run(plan, greet)
-        .await
-        .map_err(|why| tracing::error!("{why}"))?
-    {
-        Ending::Signal => {}
+    // Bitnami's image looks for etcd's words in the field `error`.
+    match run(plan, greet).await {
+        Ok(Ending::Signal) => {}
         // This is not a failure, and a supervisor must not start the member again and again.
-        Ending::Removed(why) => tracing::warn!("the member has stopped: {why}"),
+        Ok(Ending::Removed(why)) => tracing::warn!(
+            error = "the member has been permanently removed from the cluster",
+            "the member has stopped: {why}. If nobody ran `member remove`, the repair has removed \
+             it, or an empty member has started with its peer URL and replaced it"
+        ),
+        Err(why) => {
+            let is_foreign = matches!(&why, RunError::Start(StartError::Node(error))
+                if error.kind() == StartErrorKind::OtherCluster);
+            let error = is_foreign.then_some("cluster ID mismatch");
+            tracing::error!(target: FATAL, error, "{why}");
+            return Err(());
+        }
     }
     Ok(())
 }

@@ -27,7 +27,10 @@ where
         event.record(&mut fields);
         SystemTime.format_time(&mut Writer::new(&mut time))?;
         let source = event.metadata();
-        let level = source.level().as_str().to_ascii_lowercase();
+        let level = match source.target() {
+            super::FATAL => "fatal".to_owned(),
+            _ => source.level().as_str().to_ascii_lowercase(),
+        };
         let caller = Value::from(format!(
             "{}:{}",
             source.target(),

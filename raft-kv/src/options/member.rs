@@ -2,12 +2,13 @@
 
 use std::collections::BTreeMap;
 use std::net::TcpListener;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::ValueEnum;
-use raft_kv_server::server::{Settings, has_member};
+use raft_kv_server::server::{Settings, has_etcd_data, has_member, member_directory};
 use raft_node::address::is_wildcard;
+use raft_node::store::layout::TOKEN;
 
 use super::values::{Endpoint, Retention, Url, by_kind, named_url, with_both_schemes};
 use super::{OptionsError, TlsOptions};
@@ -54,7 +55,7 @@ pub struct MemberOptions {
     listen_peer_urls: Vec<Url>,
 
     /// The URL that other members connect to, if it differs from --listen-peer-urls. Of several,
-    /// only one is used
+    /// only one is used. A member remembers it, so later starts need it only to change it
     #[arg(long, value_name = "URLS", env = "ETCD_INITIAL_ADVERTISE_PEER_URLS")]
     #[arg(value_delimiter = ',')]
     initial_advertise_peer_urls: Vec<Url>,
@@ -98,6 +99,15 @@ pub struct MemberOptions {
     /// revisions are compacted only when a client requests it
     #[arg(long, value_name = "TIME", env = "ETCD_AUTO_COMPACTION_RETENTION")]
     pub(super) auto_compaction_retention: Option<Retention>,
+
+    /// Whether the member has `--discover`.
+    #[arg(skip)]
+    pub(super) discovers: bool,
+
+    /// Whether a member without peers advertises the loopback address in place of a wildcard. etcd
+    /// starts with such settings, and the commands for its container image have them.
+    #[arg(skip)]
+    pub(super) allows_wildcard: bool,
 }
 
 /// What the options say about a member's addresses beyond its [`Settings`].
@@ -143,40 +153,13 @@ impl MemberOptions {
     }
 
     /// The cluster's token. The default applies only to initial members, because a member that joins
-    /// need not know the token.
-    pub(super) fn token(&self) -> Option<String> {
-        let is_initial =
-            self.initial_cluster_state == ClusterState::New && !self.initial_cluster.is_empty();
+    /// need not know the token, and it never replaces a stored one.
+    pub(super) fn token(&self, data: &Path) -> Option<String> {
+        let has_default = self.initial_cluster_state == ClusterState::New
+            && !self.initial_cluster.is_empty()
+            && !member_directory(data).join(TOKEN).exists();
         let token = self.initial_cluster_token.clone();
-        token.or_else(|| is_initial.then(|| "etcd-cluster".to_owned()))
-    }
-
-    /// Lets a member without peers advertise the loopback address in place of a wildcard. etcd
-    /// starts with such settings, and the commands for its container image have them.
-    pub(super) fn advertise_loopback_if_alone(&mut self) {
-        let mut names = self.initial_cluster.iter().map(|(name, _)| name);
-        let first = names.next();
-        if names.any(|name| Some(name) != first) {
-            return;
-        }
-        if first.is_none() && self.initial_advertise_peer_urls.is_empty() {
-            let own = self.listen_peer_urls.first();
-            let own = own.filter(|url| is_wildcard(&url.address));
-            self.initial_advertise_peer_urls.extend(own.cloned());
-        }
-        let listed = self.initial_cluster.iter_mut().map(|(_, url)| url);
-        let mut has_warned = false;
-        for Url { address, .. } in listed.chain(&mut self.initial_advertise_peer_urls) {
-            if let Some((_, port)) = address.rsplit_once(':').filter(|_| is_wildcard(address)) {
-                *address = format!("127.0.0.1:{port}");
-                if !std::mem::replace(&mut has_warned, true) {
-                    tracing::warn!(
-                        "advertising {address} to other members. Before you add one on another \
-                         machine, set --initial-advertise-peer-urls to a specific address"
-                    );
-                }
-            }
-        }
+        token.or_else(|| has_default.then(|| "etcd-cluster".to_owned()))
     }
 
     /// Like [`settings`](MemberOptions::settings), for a member that also serves `more_clients`.
@@ -205,6 +188,8 @@ impl MemberOptions {
         let directory = self.data_dir.clone();
         let mut settings =
             Settings::new(directory.unwrap_or_else(|| format!("{name}.etcd").into()));
+        // The defaults depend on what is stored. The start repeats this step, and reports its error.
+        let _ = crate::exchange::finish(&settings.directory);
         let mut endpoints = self.listen_client_urls.clone();
         if endpoints.is_empty() {
             endpoints.push(Endpoint::Tcp(Url {
@@ -232,7 +217,7 @@ impl MemberOptions {
         settings.compaction = period.filter(|time| !time.is_zero());
         settings.name = name;
         settings.peers = format!("127.0.0.1:{ports}2380");
-        let more = self.place_peers(&mut settings)?;
+        let more = self.place_peers(&mut settings, joins, number != 1)?;
         let (peers, has_peer_tls) = self.peer_schemes(&settings, more, tls)?;
         let addresses = Addresses {
             reserved,
@@ -295,12 +280,27 @@ impl MemberOptions {
     }
 
     /// Puts the peer addresses into `settings`, and returns the other addresses to listen at.
-    fn place_peers(&self, settings: &mut Settings) -> Result<Vec<String>, OptionsError> {
+    /// `is_numbered` means that the member has taken the first free ports of this machine.
+    fn place_peers(
+        &self,
+        settings: &mut Settings,
+        joins: bool,
+        is_numbered: bool,
+    ) -> Result<Vec<String>, OptionsError> {
         let addresses = |urls: &[Url]| urls.iter().map(|url| url.address.clone()).collect();
         let advertised: Vec<String> = addresses(&self.initial_advertise_peer_urls);
         let mut own = advertised.first().cloned();
         if !self.initial_cluster.is_empty() {
-            own = Some(self.place_in_cluster(&advertised, settings)?);
+            match self.place_in_cluster(&advertised, settings) {
+                Ok(listed) => own = Some(listed),
+                // The list may be out of date. Its members must still be in this one's cluster.
+                Err(why) if has_data(&settings.directory) => {
+                    tracing::warn!("{why}. That matters only at the first start");
+                    let listed = self.initial_cluster.iter();
+                    settings.join = listed.map(|(_, url)| url.address.clone()).collect();
+                }
+                Err(why) => return Err(why),
+            }
         }
         if let (Some(own), [_, _, ..]) = (&own, &advertised[..]) {
             tracing::warn!("other members use only {own} of --initial-advertise-peer-urls");
@@ -312,7 +312,18 @@ impl MemberOptions {
                 .iter()
                 .any(|s| it.starts_with(s))
         };
-        listen.sort_by_key(|address| (own.as_ref() != Some(address), is_local(address)));
+        listen.sort_by_key(|address| is_local(address));
+        let is_dynamic = joins || self.discovers;
+        let first = listen.first().map(String::as_str);
+        if own.as_deref().is_none_or(is_wildcard) && (first.is_some() || !is_numbered) {
+            let is_alone = !is_dynamic && settings.join.is_empty();
+            let wildcard = own.as_deref().or(first);
+            let wildcard =
+                wildcard.filter(|it| self.allows_wildcard && is_alone && is_wildcard(it));
+            let stored = crate::address::stored(&settings.directory, first, is_dynamic);
+            own = stored.or_else(|| wildcard.map(loopback)).or(own);
+        }
+        listen.sort_by_key(|address| own.as_ref() != Some(address));
         listen.dedup();
         let mut listen = listen.into_iter();
         if let Some(first) = listen.next().or_else(|| own.clone()) {
@@ -391,10 +402,7 @@ impl MemberOptions {
         let other = advertised.first().filter(|_| !advertised.contains(&listed));
         let own = other.cloned().unwrap_or(listed);
         match (self.initial_cluster_state, members.first_key_value()) {
-            (ClusterState::Existing, None)
-                if !has_member(&settings.directory)
-                    && !crate::restored::is_pending(&settings.directory) =>
-            {
+            (ClusterState::Existing, None) if !has_data(&settings.directory) => {
                 return Err(OptionsError::NobodyToJoin);
             }
             (ClusterState::Existing, Some(_)) => settings.join = members.into_values().collect(),
@@ -408,6 +416,24 @@ impl MemberOptions {
         }
         Ok(own)
     }
+}
+
+/// Whether the member is past its first start, or was restored.
+fn has_data(data: &Path) -> bool {
+    has_member(data) || has_etcd_data(data).unwrap_or(true)
+}
+
+/// The address that a member without peers advertises in place of `wildcard`.
+fn loopback(wildcard: &str) -> String {
+    let address = format!(
+        "127.0.0.1:{}",
+        wildcard.rsplit(':').next().unwrap_or_default()
+    );
+    tracing::warn!(
+        "advertising {address} to other members. Before you add one on another machine, set \
+         --initial-advertise-peer-urls to a specific address"
+    );
+    address
 }
 
 /// Finds an unused member number on this machine, and reserves that member's client port. As in

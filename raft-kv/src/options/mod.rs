@@ -16,6 +16,7 @@ mod values;
 
 use std::path::PathBuf;
 
+use raft_kv_server::formats::{HEADERS_SINCE_VERSION, MEMBER_DIRECTORY_SINCE_VERSION};
 use raft_kv_server::server::Settings;
 
 use crate::run::Plan;
@@ -103,9 +104,8 @@ impl Options {
         let tls = self.tls;
         tls.check()?;
         let joins = self.join.is_some();
-        if !joins && !self.gossip.discovers() {
-            self.member.advertise_loopback_if_alone();
-        }
+        self.member.discovers = self.gossip.discovers();
+        self.member.allows_wildcard = true;
         let more_clients = &self.api.listen_client_http_urls;
         let (settings, addresses) = self.member.resolve(joins, &tls, more_clients)?;
         for address in &settings.clients {
@@ -134,10 +134,12 @@ impl Options {
         plan.serve.client_sockets = addresses.client_sockets;
         plan.serve.allows_other_files = true;
         plan.serve.cache_bytes = self.cache_size;
-        plan.serve.restores_to_newest_format = self
-            .max_cluster_version
-            .is_none_or(|max| max >= raft_kv_store::CLUSTER_VERSION);
-        plan.token = self.member.token();
+        plan.max_cluster_version = self.max_cluster_version.unwrap_or(u32::MAX);
+        // The store's newest format came with the same version as the headers.
+        plan.serve.restores_to_newest_format = plan.max_cluster_version >= HEADERS_SINCE_VERSION;
+        plan.serve.uses_member_directory =
+            plan.max_cluster_version >= MEMBER_DIRECTORY_SINCE_VERSION;
+        plan.token = self.member.token(&plan.settings.directory);
         plan.serve.has_peer_tls = addresses.has_peer_tls;
         plan.peers = addresses.peers;
         plan.force_new_cluster = self.force_new_cluster;
@@ -149,7 +151,6 @@ impl Options {
             .map_err(|why| OptionsError::AuthToken(why.to_string()))?;
         plan.gossip = gossip;
         plan.tls = tls;
-        plan.max_cluster_version = self.max_cluster_version.unwrap_or(u32::MAX);
         plan.serve.watchdog = Some((&self.maintenance).into());
         Ok(plan)
     }

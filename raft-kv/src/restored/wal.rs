@@ -55,9 +55,11 @@ struct ConfChange {
 }
 
 /// The members that `etcdutl` was given.
-pub(super) struct Members {
+pub(crate) struct Members {
     pub(super) cluster: InitialCluster,
-    pub(super) count: usize,
+    pub(crate) count: usize,
+    /// The peer address of the member in this directory.
+    pub(crate) address: String,
 }
 
 /// Returns `None` unless the log in `directory` is as `etcdutl` has left it.
@@ -93,12 +95,14 @@ fn parse(mut log: &[u8]) -> Option<Members> {
             _ => {}
         }
     }
-    let count = peers.len();
+    let (count, address) = (peers.len(), peers.get(own.as_ref()?)?.clone());
     // etcd derives the cluster's id from the token, among other things.
     let cluster = InitialCluster::new(&own?, peers, &ids.cluster.to_string())?;
-    log.iter()
-        .all(|byte| *byte == 0)
-        .then_some(Members { cluster, count })
+    log.iter().all(|byte| *byte == 0).then_some(Members {
+        cluster,
+        count,
+        address,
+    })
 }
 
 /// A record follows 8 bytes, of which the lower 7 are its length, and is padded to a multiple of 8.

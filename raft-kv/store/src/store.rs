@@ -56,7 +56,7 @@ pub struct Store {
 }
 
 /// The newest cluster version that this store understands.
-pub const CLUSTER_VERSION: u32 = 4;
+pub const CLUSTER_VERSION: u32 = 5;
 
 impl Store {
     pub(crate) fn start(shared: Arc<Shared>, note: Option<Vec<u8>>) -> io::Result<Store> {

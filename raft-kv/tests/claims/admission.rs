@@ -124,7 +124,7 @@ async fn a_token_counts_even_if_the_listed_members_do_not_know_it() {
     until("a read", async || b.all_at(0).await.ok()).await;
     // Like a member that has joined with an older release.
     b.kill();
-    fs::remove_file(sandbox.path("b.etcd/cluster-token")).unwrap();
+    fs::remove_file(sandbox.path("b.etcd/member/cluster-token")).unwrap();
     b.spawn();
     own_id(&b).await;
     let mut stranger = sandbox.plain("x", "--initial-cluster-token test");

@@ -315,10 +315,8 @@ async fn a_restore_that_runs_out_of_space_leaves_nothing_and_can_be_repeated() {
     disk.release();
 
     // This is what `kill -9` leaves.
-    fs::create_dir(sandbox.path("disk/new")).unwrap();
-    for name in ["disk/new/restoring", "disk/new/snapshot.tmp"] {
-        fs::write(sandbox.path(name), "").unwrap();
-    }
+    fs::create_dir_all(sandbox.path("disk/new/restore.tmp/new")).unwrap();
+    fs::write(sandbox.path("disk/new/restore.tmp/new/snapshot.tmp"), "").unwrap();
     run("", restore).unwrap();
     let new = sandbox.member("new", "--data-dir disk/new").await;
     assert_eq!(new.all_at(0).await.map(|all| all.count).ok(), Some(3));

@@ -157,7 +157,7 @@ async fn a_member_that_differs_stops_serving_and_leading_while_the_majority_serv
     let sandbox = Sandbox::new();
     let [a, b, mut c] = cluster(&sandbox, "").await;
     c.stop().await;
-    tamper(&sandbox.path("c.etcd"), change_a_value);
+    tamper(&sandbox.path("c.etcd/member"), change_a_value);
     c.spawn();
     until_refused(&c, "differs from that of the majority").await;
     c.logged("start it with an empty data directory").await;
@@ -210,7 +210,7 @@ async fn a_member_whose_history_differs_stops_serving_until_that_is_compacted() 
     let [a, _b, mut c] = cluster(&sandbox, "--corrupt-check-time 500ms").await;
     let (revision, physical) = (c.put("account", "closed").await, false);
     c.stop().await;
-    tamper(&sandbox.path("c.etcd"), change_a_value);
+    tamper(&sandbox.path("c.etcd/member"), change_a_value);
     c.spawn();
     until_refused(&c, "differs from that of the majority").await;
     a.put("a", "b").await;
@@ -231,7 +231,7 @@ async fn a_single_member_finds_damage_in_a_value_that_nobody_reads() {
     let mut kv = KvClient::new(member.channel());
     kv.compact(compact).await.unwrap();
     member.stop().await;
-    damage(&sandbox.path("a.etcd/store.redb"));
+    damage(&sandbox.path("a.etcd/member/snap/db"));
     member.spawn();
     member.logged("damaged").await;
 }
@@ -242,7 +242,7 @@ async fn two_members_that_disagree_wait_for_the_third() {
     let [a, mut b, mut c] = cluster(&sandbox, "").await;
     b.stop().await;
     c.stop().await;
-    tamper(&sandbox.path("c.etcd"), add_a_key);
+    tamper(&sandbox.path("c.etcd/member"), add_a_key);
     c.spawn();
     for member in [&a, &c] {
         until_refused(member, "no majority agrees").await;
@@ -263,7 +263,7 @@ async fn a_fault_ends_the_watches_of_a_member() {
     for member in [&mut c, &mut b, &mut a] {
         member.stop().await;
     }
-    tamper(&sandbox.path("c.etcd"), add_a_key);
+    tamper(&sandbox.path("c.etcd/member"), add_a_key);
     c.spawn();
     let watch = async || {
         let requests = tokio_stream::pending::<WatchRequest>();
@@ -312,7 +312,7 @@ async fn a_flipped_bit_is_neither_served_nor_backed_up() {
         c.metric("etcd_server_has_leader").await
     })
     .await;
-    damage(&sandbox.path("c.etcd/store.redb"));
+    damage(&sandbox.path("c.etcd/member/snap/db"));
     a.spawn();
     b.start().await;
     until("a", async || local_read(&a).await.ok()).await;

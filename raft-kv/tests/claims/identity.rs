@@ -213,7 +213,9 @@ async fn lose_the_first_to_write(file: &str, is_wiped: bool, options: &str) {
     let sandbox = Sandbox::new();
     let mut members = sandbox.listed(options);
     members[..2].iter_mut().for_each(Member::spawn);
-    let paths = ["a", "b"].map(|name| sandbox.path(&format!("{name}.etcd/{file}")));
+    // A member that is held at an older version has no subdirectory.
+    let inner = if options.is_empty() { "member" } else { "." };
+    let paths = ["a", "b"].map(|name| sandbox.path(&format!("{name}.etcd/{inner}/{file}")));
     let start = std::time::Instant::now();
     let lost = loop {
         if let Some(lost) = paths.iter().position(|path| path.exists()) {
@@ -248,7 +250,7 @@ async fn the_other_members_finish_what_a_killed_founder_has_begun() {
             "charter",
             "initial-members.txt",
             "peers.txt",
-            "store.redb",
+            "snap/db",
         ] {
             tokio::join!(
                 lose_the_first_to_write(file, false, ""),
@@ -307,14 +309,9 @@ async fn a_copy_of_a_running_member_does_not_serve() {
     let mut members = sandbox.listed("");
     start_all(&mut members).await;
     members[2].stop().await;
-    fs::create_dir(sandbox.path("copy.etcd")).unwrap();
-    for file in fs::read_dir(sandbox.path("c.etcd")).unwrap().flatten() {
-        fs::copy(
-            file.path(),
-            sandbox.path("copy.etcd").join(file.file_name()),
-        )
-        .unwrap();
-    }
+    let mut copy = std::process::Command::new("cp");
+    copy.args(["-R", "c.etcd", "copy.etcd"]);
+    crate::support::output(copy.current_dir(sandbox.path(""))).unwrap();
     members[2].start().await;
     let mut copy = sandbox.plain("copy", "");
     copy.spawn();
@@ -352,14 +349,14 @@ async fn a_first_start_can_be_killed_after_each_new_file() {
     let sandbox = Sandbox::new();
     let mut members = sandbox.listed("");
     let files = |name: &str| {
-        let directory = fs::read_dir(sandbox.path(&format!("{name}.etcd")));
+        let directory = fs::read_dir(sandbox.path(&format!("{name}.etcd/member")));
         let files = directory.into_iter().flatten().flatten();
         files.map(|file| file.file_name()).collect::<Vec<_>>()
     };
     let mut seen = [const { Vec::new() }; 3];
     members.iter_mut().for_each(Member::spawn);
     let start = std::time::Instant::now();
-    let has_store = |seen: &Vec<std::ffi::OsString>| seen.contains(&"store.redb".into());
+    let has_store = |seen: &Vec<std::ffi::OsString>| seen.contains(&"snap".into());
     while !seen.iter().all(has_store) {
         for (at, member) in members.iter_mut().enumerate() {
             assert_eq!(member.exit_status(), None);
@@ -382,7 +379,7 @@ async fn data_without_an_identity_never_becomes_an_empty_cluster() {
     let sandbox = Sandbox::new();
     let mut lost = sandbox.member("lost", "").await;
     lost.stop().await;
-    fs::remove_file(sandbox.path("lost.etcd/vote")).unwrap();
+    fs::remove_file(sandbox.path("lost.etcd/member/vote")).unwrap();
     fs::create_dir(sandbox.path("interrupted.etcd")).unwrap();
     fs::write(sandbox.path("interrupted.etcd/snapshot.tmp"), "half").unwrap();
     for mut member in [lost, sandbox.plain("interrupted", "")] {
@@ -409,6 +406,9 @@ async fn a_member_that_removes_itself_says_so_and_is_not_restarted() {
     // `Restart=on-failure` restarts a process only if its exit code is not 0.
     assert!(member.exited().await.success());
     member.logged("removed from its cluster").await;
+    member
+        .logged("the member has been permanently removed from the cluster")
+        .await;
     member.spawn();
     assert!(member.exited().await.success());
 }

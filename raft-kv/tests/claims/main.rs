@@ -7,6 +7,7 @@ mod backups;
 mod certificates;
 mod connections;
 mod damage;
+mod directory;
 mod fixed_settings;
 mod identity;
 mod inputs;

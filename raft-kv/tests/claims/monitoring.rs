@@ -120,6 +120,7 @@ async fn the_metrics_port_has_all_metrics_of_the_dashboard_and_no_data() {
 #[tokio::test]
 async fn under_etcds_name_the_log_has_its_fields_and_says_when_a_majority_answers() {
     const READY: &str = "ready to serve client requests";
+    const MEMBER: &str = "established TCP streaming connection with remote peer";
     let sandbox = Sandbox::new();
     let mut members = sandbox.listed("");
     start_all(&mut members).await;
@@ -130,11 +131,24 @@ async fn under_etcds_name_the_log_has_its_fields_and_says_when_a_majority_answer
     member.program = sandbox.path("etcd");
     member.spawn();
     member.logged("the member has no leader").await;
-    assert!(!member.log().contains(READY));
+    assert!(!member.log().contains(READY) && !member.log().contains(MEMBER));
     other.spawn();
     let line: Value = serde_json::from_str(&member.logged(READY).await).unwrap();
     assert_eq!([&line["level"], &line["msg"]], ["info", READY]);
     assert!(line["caller"].is_string() && line["ts"].as_str().unwrap().ends_with('Z'));
+    member.logged(MEMBER).await;
+
+    // Bitnami's image also waits for the verdict on a member of another cluster.
+    member.kill();
+    crate::identity::wipe(&sandbox, "a");
+    sandbox.member("a", "").await.stop().await;
+    std::fs::remove_file(sandbox.path("a.log")).unwrap();
+    member.spawn();
+    let line = member.logged(r#""error":"cluster ID mismatch""#).await;
+    assert!(
+        line.contains(r#""level":"fatal""#) && !member.log().contains(MEMBER),
+        "{line}"
+    );
 }
 
 #[tokio::test]

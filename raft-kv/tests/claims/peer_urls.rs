@@ -6,6 +6,7 @@ use raft_kv_server::proto::etcdserverpb::kv_client::KvClient;
 use tokio::io::AsyncReadExt;
 use tokio::net::TcpListener;
 
+use crate::identity::NAMES;
 use crate::support::{Member, Sandbox, http, put, start_all, until};
 
 const CERTIFICATE: &str = "--peer-cert-file certs/localhost/tls.crt \
@@ -158,5 +159,60 @@ async fn a_member_is_added_with_the_other_scheme() {
     assert_eq!(
         taken.unwrap_err().message(),
         "etcdserver: Peer URLs already exists"
+    );
+}
+
+#[tokio::test]
+async fn the_initial_flags_can_be_dropped_or_go_stale() {
+    let sandbox = Sandbox::new();
+    let mut members = NAMES.map(|name| sandbox.plain(name, "--allow-plaintext"));
+    let bare = members.each_ref().map(|it| it.options.clone());
+    let urls = members
+        .each_ref()
+        .map(|it| it.peer.replace("127.0.0.1", "http://localhost"));
+    let list = format!(
+        "--initial-cluster a={},b={},c={}",
+        urls[0], urls[1], urls[2]
+    );
+    for member in &mut members {
+        member.add_options(&format!("{list} --initial-cluster-token live"));
+    }
+    start_all(&mut members).await;
+    let token = || std::fs::read(sandbox.path("a.etcd/member/cluster-token")).unwrap();
+    let live = token();
+    let [a, b, c] = members.each_ref().map(|it| it.peer.clone());
+    for (at, options) in [
+        (0, format!("{} {list}", bare[0])),
+        (0, format!("{} {}", bare[0], list.replace("a=", "renamed="))),
+        (0, bare[0].clone()),
+        (1, bare[1].replace(&b, &b.replace("127.0.0.1", "0.0.0.0"))),
+        (2, bare[2].replace(&format!("--listen-peer-urls {c}"), "")),
+    ] {
+        members[at].stop().await;
+        members[at].options = options;
+        members[at].start().await;
+        all_work(&members).await;
+        let serving = members[at].log();
+        let serving = serving
+            .lines()
+            .rfind(|line| line.contains("serving clients"));
+        assert!(
+            serving.unwrap().contains(&urls[at]["http://".len()..]),
+            "{serving:?}"
+        );
+        listed(&members[at], &urls[at]).await;
+        assert_eq!(token(), live);
+    }
+
+    // A member that advertises the address at which it listens moves with that address.
+    members[0].add_options(&format!("--initial-advertise-peer-urls {a}"));
+    restart_at(&mut members[0], &a).await;
+    let id = listed(&members[1], &format!("http://{a}")).await;
+    let spare = sandbox.plain("spare", "");
+    members[0].options.clone_from(&bare[0]);
+    restart_at(&mut members[0], &spare.peer).await;
+    assert_eq!(
+        listed(&members[1], &format!("http://{}", spare.peer)).await,
+        id
     );
 }

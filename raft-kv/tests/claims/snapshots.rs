@@ -51,7 +51,7 @@ async fn compact(member: &Member, revision: i64) {
 
 /// The names of a member's files that end with `suffix`.
 fn files(sandbox: &Sandbox, name: &str, suffix: &str) -> Vec<String> {
-    let files = fs::read_dir(sandbox.path(&format!("{name}.etcd"))).unwrap();
+    let files = fs::read_dir(sandbox.path(&format!("{name}.etcd/member"))).unwrap();
     let names = files.map(|file| file.unwrap().file_name().into_string().unwrap());
     names.filter(|name| name.ends_with(suffix)).collect()
 }
@@ -212,7 +212,7 @@ async fn a_start_removes_the_temporary_files_of_a_crash() {
     start_all(&mut members).await;
     members[1].kill();
     for name in ["snapshot", "receiving", "segment"] {
-        fs::write(sandbox.path(&format!("b.etcd/{name}.tmp")), "left").unwrap();
+        fs::write(sandbox.path(&format!("b.etcd/member/{name}.tmp")), "left").unwrap();
     }
     members[1].start().await;
     assert_eq!(files(&sandbox, "b", ".tmp"), [""; 0]);

@@ -136,7 +136,7 @@ async fn the_quota_stops_puts_until_the_store_is_shrunk() {
 
     shrink(&members).await;
     for (member, name) in members.iter().zip(["a", "b", "c"]) {
-        let file = fs::metadata(sandbox.path(&format!("{name}.etcd/store.redb")));
+        let file = fs::metadata(sandbox.path(&format!("{name}.etcd/member/snap/db")));
         assert!(file.unwrap().len() < 3 * MIB, "{name}");
         member.put("a", "c").await;
     }
@@ -225,7 +225,7 @@ async fn a_member_with_a_full_disk_can_be_started_read_and_shrunk() {
     .await;
     assert_eq!(value(&member, "a").await, b"b");
     shrink(std::slice::from_ref(&member)).await;
-    let file = fs::metadata(sandbox.path("disk/a/store.redb"));
+    let file = fs::metadata(sandbox.path("disk/a/member/snap/db"));
     assert!(file.unwrap().len() < 3 * MIB);
     assert!(disk.free() > 12 * MIB);
     until_writable(&member).await;

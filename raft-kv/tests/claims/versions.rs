@@ -60,10 +60,8 @@ async fn the_oldest_release_is_refused_once_the_version_has_risen() {
     first.program = old;
     first.spawn();
     assert!(!first.exited().await.success());
-    // That release opens the store first, and says this about every format that it does not know.
-    first
-        .logged("store.redb: this is the database of another program")
-        .await;
+    // That release takes the subdirectory `member` for etcd's.
+    first.logged("etcd itself").await;
     first.program = PROGRAM.into();
     first.start().await;
     assert_eq!(first.all_at(0).await.unwrap().count, 1);

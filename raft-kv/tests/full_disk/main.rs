@@ -4,7 +4,7 @@
 //! these calls, in a new directory. The member must continue or restart, lose nothing, and leave no
 //! temporary file behind. If the call belongs to optional work, the member must continue.
 //!
-//! To try only one call, name it as a failure does: `FAULT='sync store.redb 2'`.
+//! To try only one call, name it as a failure does: `FAULT='sync db 2'`.
 #![cfg(target_os = "linux")]
 
 #[path = "../common/mod.rs"]
@@ -93,17 +93,12 @@ fn during_a_save() {
         for _ in 0..3 {
             trial.write_unless_stopped().await;
         }
-        trial.wait_for("sync store.redb").await;
+        trial.wait_for("sync db").await;
         trial.recover(|_| false).await;
     });
     covers(
         failed,
-        &[
-            "write *.log",
-            "sync *.log",
-            "write store.redb",
-            "sync store.redb",
-        ],
+        &["write *.log", "sync *.log", "write db", "sync db"],
     );
 }
 
@@ -128,7 +123,7 @@ fn during_a_compaction() {
             1
         );
     });
-    covers(failed, &["write store.redb", "sync store.redb"]);
+    covers(failed, &["write db", "sync db"]);
 }
 
 #[test]

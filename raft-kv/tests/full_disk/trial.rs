@@ -160,7 +160,9 @@ impl Trial {
     /// other members are left out, because the member keeps them for a while.
     fn files(&self) -> Vec<String> {
         let entries = |path: &Path| path.read_dir().into_iter().flatten().flatten();
-        let named = entries(&self.sandbox.path("a.etcd")).map(|file| file.file_name().into());
+        let places = ["a.etcd", "a.etcd/member", "a.etcd/member/snap"].iter();
+        let named = places.flat_map(|place| entries(&self.sandbox.path(place)));
+        let named = named.map(|file| file.file_name().into());
         let open = entries(format!("/proc/{}/fd", self.member.pid()).as_ref());
         let deleted = open
             .filter_map(|descriptor| descriptor.path().read_link().ok())

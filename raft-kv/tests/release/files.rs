@@ -182,6 +182,7 @@ async fn opens_completely(sandbox: &Sandbox, data: &str, hash: u32) {
             member.stop().await;
         }
     }
+    assert!(sandbox.path(data).join("member/snap/db").exists());
 }
 
 async fn opens_the_directory(archive: &[u8]) {

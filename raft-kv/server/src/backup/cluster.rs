@@ -130,7 +130,7 @@ fn write(
         entries: Vec::new(),
         commit: first.index,
     };
-    let place = RealDirectory::open(directory)
+    let place = RealDirectory::open(&crate::server::member_directory(directory))
         .map_err(|error| RestoreError::Directory(directory.into(), error))?;
     Ok(import::write(&place, data)?)
 }

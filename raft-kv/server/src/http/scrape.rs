@@ -138,7 +138,8 @@ fn resources(directory: &Path) -> Vec<(catalog::Metric, u64)> {
     let mut values = Vec::new();
     if let Ok(files) = fs::read_dir(directory) {
         let (mut all, mut log) = (0, 0);
-        for path in files.flatten().map(|file| file.path()) {
+        let store = fs::read_dir(directory.join("snap")).into_iter().flatten();
+        for path in files.chain(store).flatten().map(|file| file.path()) {
             let size = fs::metadata(&path).map_or(0, |file| allocated(&file));
             all += size;
             if path.extension().is_some_and(|extension| extension == "log") {

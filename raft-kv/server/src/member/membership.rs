@@ -304,6 +304,9 @@ pub async fn remove(member: &Member, id: u64) -> Result<(), Status> {
     // again whether the client needs a token.
     member.catch_up().await?;
     let listed = find(member, id).await?;
+    // All clusters have the same ids, so name the member that this one stands for here.
+    let (name, url) = (&listed.name, listed.peer_ur_ls.concat());
+    tracing::info!(id, name, url, "a client asks to remove a member");
     if let Some(entry) = member.node().roster().remove(&id) {
         // Record the address first, because this member may stop at any point. The record has no
         // effect as long as a member has that address.
@@ -339,12 +342,20 @@ pub async fn remove(member: &Member, id: u64) -> Result<(), Status> {
 pub(crate) async fn promote(member: &Member, id: u64) -> Result<(), Status> {
     // As in `remove`, this checks again whether the client needs a token.
     member.catch_up().await?;
-    if !find(member, id).await?.is_learner {
+    let listed = find(member, id).await?;
+    if !listed.is_learner {
         return Err(Status::failed_precondition(
             "etcdserver: can only promote a learner member",
         ));
     }
     let behind = || {
+        if listed.name.is_empty() {
+            tracing::warn!(
+                "learner {id} has not started with exactly the peer URL {}. A member that \
+                 advertises another URL joins as a voter, with another id",
+                listed.peer_ur_ls.concat()
+            );
+        }
         Status::failed_precondition(
             "etcdserver: can only promote a learner member which is in sync with leader",
         )

@@ -1,17 +1,20 @@
 //! What a data directory contains.
+//!
+//! As in etcd, a member's files are in the subdirectory `member`, and its store is `member/snap/db`.
+//! In the *flat* layout, which older programs need, they are in the data directory itself.
 
+use std::collections::BTreeMap;
 use std::io;
 use std::path::{Path, PathBuf};
 
 use raft_node::disk::RealDirectory;
 use raft_node::store::layout::{self, IDENTITY};
-use raft_node::store::{PeerFile, PeerStore, StableFile};
+use raft_node::store::{Identity, PeerFile, PeerStore, StableFile};
+
+use super::ServeOptions;
 
 /// What a file system, and the scripts of Bitnami's image, put into a new directory.
 const HARMLESS: [&str; 3] = ["lost+found", "member_id", "new_member_envs"];
-
-/// What etcd keeps in its data directory, as a member or as a proxy.
-const OF_ETCD: [&str; 2] = ["member", "proxy"];
 
 /// Why a member cannot use a data directory. The first field is the directory.
 #[derive(Debug, thiserror::Error)]
@@ -40,49 +43,110 @@ pub enum DirectoryError {
         "{0} contains unrelated files, such as {1}. Choose a new or empty directory with --data-dir"
     )]
     Unrelated(PathBuf, String),
+    /// It has a database in `member/snap`, but no log.
+    #[error(
+        "{0} contains member/snap, but no log. If `etcdutl snapshot restore` was interrupted or \
+         had --wal-dir, which is not supported, delete `member` and restore again. Otherwise, \
+         convert member/snap/db with `raft-kv restore --skip-hash-check --data-dir NEW`"
+    )]
+    NoLog(PathBuf),
+    /// It has the files of a member, and this subdirectory with other data.
+    #[error(
+        "{0} contains both a member's files and other data in {1}, probably from a restore. To \
+         keep the member, move {1} away. To use the restored data, move the rest away"
+    )]
+    TwoMembers(PathBuf, &'static str),
 }
 
-/// Whether the member in the directory has created its cluster, or was restored from a backup, and
-/// is its only member.
-pub(super) fn is_lone_founder(directory: &Path) -> bool {
-    let check = || {
-        let files = RealDirectory::open(directory).ok()?;
-        let identity = StableFile::inspect(&files).ok()??.identity;
-        let members = PeerFile::new(files).load().ok()?;
-        Some(identity.cluster == identity.incarnation && members.len() <= 1)
-    };
-    // The node reports files that cannot be read.
-    check().unwrap_or(false)
-}
-
-/// Refuses a directory with data that a new member would hide: that of etcd, that of a member in a
-/// subdirectory, or data without an identity. Accepts whatever an interrupted first start may have
-/// left. Other files depend on the `options`.
-pub(super) fn check(directory: &Path, options: &super::ServeOptions) -> Result<(), DirectoryError> {
-    let place = directory.to_owned();
-    if directory.join("member").join("snap").exists() {
-        return Err(DirectoryError::Etcd(place));
+/// The directory that has the files of the member in the data directory `data`.
+pub fn member_directory(data: &Path) -> PathBuf {
+    let inner = data.join("member");
+    if inner.exists() && !data.join(IDENTITY).exists() {
+        return inner;
     }
+    data.to_owned()
+}
+
+/// Whether the member in the data directory already belongs to a cluster.
+pub fn has_member(directory: &Path) -> bool {
+    layout::has_joined(&member_directory(directory))
+}
+
+/// Whether etcd or `etcdutl` has written the subdirectory `member`. Ours has no `wal`, and gets
+/// `snap` only after its identity.
+///
+/// # Errors
+/// Fails if there is data of two members, or a database without a log.
+pub fn has_etcd_data(data: &Path) -> Result<bool, DirectoryError> {
+    let has = |name: &str| data.join(name).exists();
+    let is_ours = has("member/vote") || layout::has_joined(&data.join("member"));
+    // `upgrade.in` has the files of a flat directory that is being moved.
+    if (has(IDENTITY) || has("upgrade.in/vote")) && (is_ours || has("member/snap")) {
+        return Err(DirectoryError::TwoMembers(data.to_owned(), "member"));
+    }
+    match (is_ours, has("member/wal")) {
+        (true, true) => Err(DirectoryError::TwoMembers(data.to_owned(), "member/wal")),
+        (false, false) if has("member/snap") => Err(DirectoryError::NoLog(data.to_owned())),
+        (_, has_log) => Ok(has_log),
+    }
+}
+
+/// The identity of the member in the data directory, and the peer addresses of all members by id.
+///
+/// # Errors
+/// Fails if there is no member, or if its files cannot be read.
+pub fn stored_members(data: &Path) -> io::Result<(Identity, BTreeMap<u64, String>)> {
+    // Opening a directory would create it.
+    let files = RealDirectory::open(&member_directory(data).canonicalize()?)?;
+    let saved = StableFile::inspect(&files).map_err(io::Error::other)?;
+    let peers = PeerFile::new(files).load().map_err(io::Error::other)?;
+    Ok((saved.ok_or(io::ErrorKind::NotFound)?.identity, peers))
+}
+
+/// Returns the directory for the member's files. Refuses data that a new member would hide.
+pub(super) fn choose(data: &Path, options: &ServeOptions) -> Result<PathBuf, DirectoryError> {
+    if has_etcd_data(data)? {
+        return Err(DirectoryError::Etcd(data.to_owned()));
+    }
+    let own = member_directory(data);
+    if own.join(IDENTITY).exists() {
+        return Ok(own);
+    }
+    check_new(&own, options)?;
+    check_new(data, options)?;
+    // Only the node can tell whether a log without an identity is empty.
+    let mut files = data.read_dir().into_iter().flatten().flatten();
+    let is_log = |name: &str| name.starts_with('0') && layout::precedes_identity(name);
+    if files.any(|file| is_log(&file.file_name().to_string_lossy())) {
+        return Ok(data.to_owned());
+    }
+    let is_nested = options.uses_member_directory;
+    Ok(if is_nested { data.join("member") } else { own })
+}
+
+/// Refuses data without an identity, and another data directory in a subdirectory. Accepts whatever
+/// an interrupted first start may have left. Other files depend on the `options`.
+fn check_new(directory: &Path, options: &ServeOptions) -> Result<(), DirectoryError> {
+    let place = directory.to_owned();
     let entries = match std::fs::read_dir(directory) {
         Ok(entries) => entries,
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
         Err(error) => return Err(DirectoryError::Unreadable(place, error)),
     };
-    if directory.join(IDENTITY).exists() {
-        return Ok(());
-    }
     let names = entries.flatten().map(|entry| entry.file_name());
     let mut names: Vec<String> = names.map(|name| name.display().to_string()).collect();
     names.retain(|name| !HARMLESS.contains(&&**name) && !layout::precedes_identity(name));
+    names.retain(|name| name != "member");
     names.sort_unstable();
     let is_data = |name: &&String| layout::is_data(name) || name.starts_with("store.");
     let is_refused = |name: &&String| {
-        let inner = directory.join(name);
-        let has_member = inner.join(IDENTITY).exists() || inner.join("member/snap").exists();
-        // A restore and --force-new-cluster keep the old files in `before-…`.
+        let has = |file| directory.join(name).join(file).exists();
+        // With `snap`, it is a `member` that the operator has renamed.
+        let is_data_directory = has(IDENTITY) && !has("snap") || has("member/snap");
+        // --force-new-cluster keeps the old files in `before-…`, and `proxy` is etcd's.
         !options.allows_other_files
-            || OF_ETCD.contains(&name.as_str())
-            || has_member && !name.starts_with("before-")
+            || *name == "proxy"
+            || is_data_directory && !name.starts_with("before-")
     };
     match (names.iter().find(is_data), names.iter().find(is_refused)) {
         (Some(data), _) => Err(DirectoryError::NoVote(place, data.clone())),

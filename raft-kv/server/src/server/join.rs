@@ -13,8 +13,7 @@ use serde::Deserialize;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::time::{sleep, timeout};
 
-use super::directory::is_lone_founder;
-use super::{Settings, has_member};
+use super::{Settings, has_member, stored_members};
 
 /// How long a member that restarts waits for the member that it once joined.
 const RESTART_TIMEOUT: Duration = Duration::from_secs(1);
@@ -89,7 +88,9 @@ pub async fn resolve_join(
     }
     if let Ok(Ok(Ok(peers))) = timeout(RESTART_TIMEOUT, ask(transport, client)).await {
         settings.join = peers;
-    } else if is_lone_founder(&settings.directory) {
+    } else if stored_members(&settings.directory)
+        .is_ok_and(|(own, all)| own.cluster == own.incarnation && all.len() <= 1)
+    {
         tracing::warn!(
             "{} holds a cluster of its own, which cannot join another one. To run that cluster, \
              remove --join. To join the member at {client}, use an empty directory",

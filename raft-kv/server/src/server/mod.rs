@@ -35,7 +35,6 @@ use std::net::{SocketAddr, TcpListener};
 use std::time::Duration;
 
 use raft_node::Builder;
-pub use raft_node::store::layout::has_joined as has_member;
 use raft_node::transport::Transport;
 use tokio::time::timeout;
 use tonic::Status;
@@ -45,7 +44,7 @@ use crate::member::{Member, membership};
 use crate::proto::etcdserverpb as pb;
 use crate::state::State;
 pub use cluster::Cluster;
-pub use directory::DirectoryError;
+pub use directory::{DirectoryError, has_etcd_data, has_member, member_directory, stored_members};
 pub use error::StartError;
 use ports::Serving;
 pub use settings::{Acceptor, Handshake, NamingAcceptor, NamingHandshake, ServeOptions, Settings};

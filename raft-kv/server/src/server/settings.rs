@@ -111,6 +111,9 @@ pub struct ServeOptions {
     pub api: ApiConfig,
     /// Whether a new member may start beside other files, such as an installer's, as etcd does.
     pub allows_other_files: bool,
+    /// Whether a new member keeps its files in the subdirectory `member`, as etcd does. Programs of
+    /// cluster version 4 and lower refuse such a directory.
+    pub uses_member_directory: bool,
     /// Replaces simple tokens, for example with JSON Web Tokens.
     pub token_signer: Option<Arc<dyn TokenSigner>>,
     /// Whether the API is served only as gRPC, and not as JSON.

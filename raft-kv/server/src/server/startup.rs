@@ -3,6 +3,7 @@
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
+use raft_node::disk::RealDirectory;
 use raft_node::transport::Transport;
 use raft_node::wal::WalSettings;
 use raft_node::{Builder, Node};
@@ -98,16 +99,12 @@ impl Startup {
         self,
         configure: impl FnOnce(Builder<State>) -> Builder<State, T>,
     ) -> Result<Server, StartError> {
-        let (settings, options) = (self.settings, self.options);
-        directory::check(&settings.directory, &options)?;
+        let (mut settings, options) = (self.settings, self.options);
+        let own = directory::choose(&settings.directory, &options)?;
+        let is_nested = own != std::mem::replace(&mut settings.directory, own.clone());
         let cache_bytes = options.cache_bytes.unwrap_or(DEFAULT_CACHE_BYTES);
-        let configure = |node| {
-            configure(with_caches(
-                node,
-                cache_bytes,
-                options.restores_to_newest_format,
-            ))
-        };
+        let is_newest = options.restores_to_newest_format;
+        let configure = |node| configure(with_caches(node, cache_bytes, is_nested, is_newest));
         let node = start_node(&settings, options.api.request_timeout(), configure).await?;
         let member = Member::with_config(node, options.api).await?;
         if options.has_peer_tls {
@@ -151,10 +148,11 @@ impl Startup {
     }
 }
 
-/// Divides `bytes` of memory between the log and the store.
+/// Divides `bytes` of memory between the log and the store, and says how to open the latter.
 fn with_caches(
     node: Builder<State>,
     bytes: usize,
+    is_nested: bool,
     restores_to_newest_format: bool,
 ) -> Builder<State> {
     // Only followers that lag behind need more than the last few entries.
@@ -164,6 +162,9 @@ fn with_caches(
         cache_bytes: for_log as u64,
     };
     node.log(log).open_machine(move |directory| {
+        if is_nested {
+            RealDirectory::open(&directory.join("snap"))?;
+        }
         let (mut state, saved) = State::open_with_cache(directory, bytes - for_log)?;
         if restores_to_newest_format {
             state.restore_to_newest_format();

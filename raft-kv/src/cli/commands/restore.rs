@@ -15,7 +15,7 @@ pub(in crate::cli) struct BackupFile {
     /// A file from `etcdctl snapshot save` or `raft-kv salvage`
     pub(super) file: PathBuf,
 
-    /// Ignore the file's SHA-256 and the hash of its keys. etcd's file member/snap/db has no SHA-256
+    /// Ignore the file's SHA-256 and the hash of its keys. A copy of member/snap/db has no SHA-256
     #[arg(long, value_name = "BOOL", action = ArgAction::Set, default_value_t = false)]
     #[arg(num_args = 0..=1, require_equals = true, default_missing_value = "true")]
     skip_hash_check: bool,
@@ -103,6 +103,14 @@ impl BackupFile {
         }
     }
 
+    fn warnings(&self, report: &Report) -> impl Iterator<Item = String> + use<> {
+        let stale = "It is a member's store. Unless that member had stopped cleanly, it can lack \
+                     thousands of writes. `raft-kv salvage` also reads the member's log.";
+        let stale = backup::is_store(&self.file).then(|| stale.to_owned());
+        let users = locked_out(&report.locked_out, "raft-kv");
+        stale.into_iter().chain(users)
+    }
+
     pub(super) fn verify(&self, scratch: &Path) -> io::Result<String> {
         let report = backup::inspect(&self.file, self.hash_check(), scratch)?;
         let verdict = if self.skip_hash_check {
@@ -111,12 +119,9 @@ impl BackupFile {
             "intact"
         };
         let mut lines = vec![format!("The backup is {verdict}: {}.", report.summary)];
-        lines.extend(locked_out(&report.locked_out, "raft-kv"));
+        lines.extend(self.warnings(&report));
         if report.origin == Origin::Stream {
-            lines.push(
-                "It has the format of cluster versions 1 and 2, which etcd cannot restore."
-                    .to_owned(),
-            );
+            lines.push("It has a format that etcd cannot restore.".to_owned());
         } else {
             lines.extend(locked_out(&report.locked_out_of_etcd, "etcd"));
         }
@@ -180,7 +185,7 @@ impl RestoreArgs {
                         or restore with --bump-revision.";
             lines.push(note.to_owned());
         }
-        lines.extend(locked_out(&report.locked_out, "raft-kv"));
+        lines.extend(self.backup.warnings(report));
         lines.push(match report.cluster {
             Some(id) => format!(
                 "This member belongs to cluster {id:016x}. Restore the other members to the same \

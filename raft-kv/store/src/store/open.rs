@@ -2,7 +2,7 @@
 
 use std::fs;
 use std::io;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::{Arc, RwLock};
 
 use bytes::Bytes;
@@ -23,11 +23,17 @@ use crate::storage::tables::{
 };
 use crate::store::Store;
 
-/// The name of the store's file in a directory.
-const NAME: &str = "store.redb";
-
 /// The extension of the file that a snapshot is restored to.
 pub(crate) const RESTORING: &str = "restoring";
+
+/// The store's file in a directory.
+fn file_in(directory: &Path) -> PathBuf {
+    let (own, snap) = (directory.join("store.redb"), directory.join("snap"));
+    if snap.is_dir() && !own.exists() {
+        return snap.join("db");
+    }
+    own
+}
 
 /// Creates an empty database. After a crash, the file is either complete or does not exist.
 fn create_file(path: &Path) -> io::Result<()> {
@@ -65,10 +71,11 @@ fn is_ours(file: &File) -> io::Result<bool> {
 }
 
 impl Store {
-    /// Opens or creates the store in the file `store.redb` of a directory.
+    /// Opens or creates the store in the file `store.redb` of a directory. If the directory lacks
+    /// that file and has a subdirectory `snap`, the file is `snap/db`, as in etcd.
     pub fn open(directory: &Path) -> io::Result<Store> {
         fs::create_dir_all(directory)?;
-        Store::open_file(&directory.join(NAME))
+        Store::open_file(&file_in(directory))
     }
 
     /// Opens or creates a store like [`open`](Store::open), with about `cache_bytes` of memory for
@@ -79,7 +86,7 @@ impl Store {
     /// to the file, and so do all changes while the disk is full.
     pub fn open_with_cache(directory: &Path, cache_bytes: usize) -> io::Result<Store> {
         fs::create_dir_all(directory)?;
-        Store::open_within(&directory.join(NAME), Memory::new(cache_bytes))
+        Store::open_within(&file_in(directory), Memory::new(cache_bytes))
     }
 
     /// Opens or creates a store in a file.

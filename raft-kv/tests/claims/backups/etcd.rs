@@ -340,6 +340,7 @@ async fn a_restored_subdirectory_replaces_the_member_once() {
     member.stop().await;
 
     etcd.utl("snapshot restore a.db --data-dir default.etcd --bump-revision 1000 --mark-compacted");
+    fs::remove_dir_all(path("a.etcd/member")).unwrap();
     fs::rename(path("default.etcd/member"), path("a.etcd/member")).unwrap();
     member.start().await;
     assert_eq!(member.put("later", "3").await, 1003);
@@ -349,34 +350,45 @@ async fn a_restored_subdirectory_replaces_the_member_once() {
         etcd.ctl(&member, "get --from-key a"),
         "later\n3\nsaved\n1\n"
     );
-    assert!(path("a.etcd/config").exists() && path("a.etcd/before-restore/vote").exists());
+    assert_eq!(
+        crate::directory::names(&path("a.etcd")),
+        ["config", "member"]
+    );
 }
 
 #[tokio::test]
-async fn a_restore_before_every_start_warns_and_deletes_no_write() {
+async fn a_restore_that_cannot_be_used_is_refused_with_its_cause() {
     let Some(etcd) = Etcd::recent() else { return };
-    let mut member = etcd.sandbox.plain("a", "");
+    let mut member = etcd.sandbox.plain("a", "--max-cluster-version 4");
     member.start().await;
     writes_etcds_format(&member).await;
     etcd.ctl(&member, "snapshot save seed.db");
-    let copies = ["", "-2", "-3"].map(|suffix| format!("a.etcd/before-restore{suffix}"));
-    for copy in &copies {
-        member.put("key", copy).await;
-        member.kill();
-        etcd.utl("snapshot restore seed.db --data-dir seed");
-        let [from, to] = ["seed/member", "a.etcd/member"].map(|name| etcd.sandbox.path(name));
-        fs::rename(from, to).unwrap();
-        member.start().await;
-        assert!(member.logged(copy).await.contains("WARN"));
+    member.kill();
+    etcd.utl("snapshot restore seed.db --data-dir seed");
+    let [from, to] = ["seed/member", "a.etcd/member"].map(|name| etcd.sandbox.path(name));
+    fs::rename(from, to).unwrap();
+    etcd.utl("snapshot restore seed.db --data-dir b.etcd --wal-dir elsewhere");
+    let other = etcd.sandbox.plain("b", "--wal-dir elsewhere");
+    for (mut member, cause) in [(member, "contains both"), (other, "had --wal-dir")] {
+        member.spawn();
+        assert_eq!(member.exited().await.code(), Some(1));
+        member.logged(cause).await;
     }
-    for (name, copy) in ["b", "c", "d"].into_iter().zip(copies) {
-        let run = |command: String| etcd.sandbox.run(&command).unwrap();
-        run(format!("salvage {name}.db --data-dir {copy}"));
-        run(format!("restore {name}.db --data-dir {name}.etcd"));
-        let mut rescued = etcd.sandbox.plain(name, "");
-        rescued.start().await;
-        assert_eq!(etcd.ctl(&rescued, "get key"), format!("key\n{copy}\n"));
-    }
+}
+
+#[tokio::test]
+async fn a_member_keeps_the_peer_url_that_etcdutl_was_given() {
+    let Some(etcd) = Etcd::recent() else { return };
+    let first = etcd.start("first", None).await;
+    etcd.ctl(&first, "snapshot save first.db");
+    let mut member = etcd.sandbox.plain("a", "");
+    let url = format!("http://{}", member.peer.replace("127.0.0.1", "localhost"));
+    etcd.utl(&format!(
+        "snapshot restore first.db --data-dir a.etcd --name a --initial-cluster a={url} \
+         --initial-advertise-peer-urls {url}"
+    ));
+    member.start().await;
+    assert_eq!(crate::identity::list(&member).await[0].peer_ur_ls, [url]);
 }
 
 #[tokio::test]

@@ -69,7 +69,7 @@ impl Operator {
         for at in (0..3).filter(|at| *at != kept) {
             self.hosts[at].wipe().await;
         }
-        let _ = fs::remove_file(self.hosts[kept].directory.join("other-cluster.txt"));
+        let _ = fs::remove_file(self.hosts[kept].directory.join("member/other-cluster.txt"));
         self.start(kept).await;
         self.hosts[kept].check().await;
         self.repair().await;

@@ -1,0 +1,243 @@
+//! `member` in the data directory means what it means in etcd, and older directories get one.
+
+use std::fs;
+use std::path::Path;
+use std::process::Command;
+
+use crate::backups::snapshot;
+use crate::identity::serves;
+use crate::support::{Member, PROGRAM, Sandbox, output};
+use crate::versions::reaches;
+
+/// The last cluster version whose members keep their files in the data directory itself.
+const HOLD: &str = "--max-cluster-version 4";
+
+pub(crate) fn names(directory: &Path) -> Vec<String> {
+    let files = fs::read_dir(directory).unwrap().flatten();
+    let mut names: Vec<_> = files
+        .map(|it| it.file_name().display().to_string())
+        .collect();
+    names.sort();
+    names
+}
+
+fn shell(sandbox: &Sandbox, script: &str) {
+    let mut shell = Command::new("sh");
+    output(shell.args(["-ec", script]).current_dir(sandbox.path(""))).unwrap();
+}
+
+async fn keys(member: &Member) -> i64 {
+    member.all_at(0).await.unwrap().count
+}
+
+/// Leaves a flat directory with two keys, of which the second is only in the log.
+async fn flat(sandbox: &Sandbox) -> Member {
+    let mut member = sandbox.plain("a", HOLD);
+    member.start().await;
+    reaches(&member, 4.0).await;
+    member.put("saved", "1").await;
+    member.stop().await;
+    member.start().await;
+    member.put("logged", "2").await;
+    member.kill();
+    assert!(!sandbox.path("a.etcd/member").exists());
+    member.options = member.options.replace(HOLD, "");
+    member
+}
+
+#[tokio::test]
+async fn the_data_goes_and_comes_back_with_member() {
+    let sandbox = Sandbox::new();
+    let mut member = sandbox.plain("a", "");
+    member.start().await;
+    member.put("key", "value").await;
+    for (script, expected) in [
+        ("test -s a.etcd/member/snap/db", 1),
+        ("mv a.etcd/member a.etcd/member.bak", 0),
+        ("rm -r a.etcd/member; mv a.etcd/member.bak a.etcd/member", 1),
+        ("rm -r a.etcd/member; rmdir a.etcd", 0),
+    ] {
+        member.kill();
+        shell(&sandbox, script);
+        member.start().await;
+        assert_eq!(keys(&member).await, expected, "{script}");
+    }
+}
+
+#[tokio::test]
+async fn a_copy_of_the_database_is_restored_with_a_warning_or_refused() {
+    let sandbox = Sandbox::new();
+    let mut member = sandbox.plain("a", "");
+    member.start().await;
+    member.put("key", "value").await;
+    member.signal("STOP");
+    shell(&sandbox, "cp a.etcd/member/snap/db unsaved");
+    member.signal("CONT");
+    member.stop().await;
+    shell(&sandbox, "cp a.etcd/member/snap/db saved; chmod 400 saved");
+    for (command, cause) in [
+        (
+            "verify unsaved --skip-hash-check",
+            "no write had been saved",
+        ),
+        ("restore saved --data-dir b.etcd", "needs --skip-hash-check"),
+    ] {
+        let why = sandbox.run(command).unwrap_err();
+        assert!(why.contains(cause), "{why}");
+    }
+    let report = sandbox.run("restore saved --data-dir b.etcd --skip-hash-check");
+    assert!(report.unwrap().contains("can lack"));
+    shell(&sandbox, "cmp saved a.etcd/member/snap/db");
+    let mut restored = sandbox.plain("b", "");
+    restored.start().await;
+    assert_eq!(keys(&restored).await, 1);
+}
+
+#[tokio::test]
+async fn the_files_move_at_the_first_restart_after_the_version_has_risen() {
+    for is_killed in [false, true] {
+        let sandbox = Sandbox::new();
+        let mut member = flat(&sandbox).await;
+        fs::write(sandbox.path("a.etcd/store.yml"), "the installer's").unwrap();
+        member.start().await;
+        member.logged("the next restart moves").await;
+        if is_killed {
+            member.kill();
+            member.start().await;
+        } else {
+            member.stop().await;
+        }
+        assert_eq!(names(&sandbox.path("a.etcd")), ["member", "store.yml"]);
+        member.kill();
+        member.start().await;
+        assert_eq!(keys(&member).await, 2);
+    }
+}
+
+#[tokio::test]
+async fn a_move_that_was_interrupted_after_any_file_is_finished() {
+    let sandbox = Sandbox::new();
+    let mut member = flat(&sandbox).await;
+    shell(&sandbox, "mv a.etcd flat");
+    let mut files = names(&sandbox.path("flat"));
+    files.retain(|name| name != "lock");
+    files.sort_by_key(|name| name != "vote");
+    for count in 0..=files.len() {
+        shell(
+            &sandbox,
+            "rm -rf a.etcd; cp -R flat a.etcd; mkdir -p a.etcd/upgrade.in/snap",
+        );
+        for name in &files[..count] {
+            let moved = name
+                .replace("store.redb", "snap/db")
+                .replace("store.", "snap/db.");
+            shell(
+                &sandbox,
+                &format!("mv a.etcd/{name} a.etcd/upgrade.in/{moved}"),
+            );
+        }
+        member.start().await;
+        assert_eq!(keys(&member).await, 2, "after {count} files");
+        assert_eq!(names(&sandbox.path("a.etcd")), ["member"]);
+        member.kill();
+    }
+}
+
+#[tokio::test]
+async fn a_member_beside_the_files_of_another_one_is_refused() {
+    let sandbox = Sandbox::new();
+    let mut member = flat(&sandbox).await;
+    sandbox.run("salvage backup --data-dir a.etcd").unwrap();
+    sandbox.run("restore backup --data-dir seed").unwrap();
+    member.add_options("--force-new-cluster");
+    for script in [
+        "mv seed/member a.etcd",
+        "mkdir a.etcd/upgrade.in; mv a.etcd/vote a.etcd/upgrade.in",
+    ] {
+        shell(
+            &sandbox,
+            &format!("{script}; ls -lR a.etcd > before; rm a.log"),
+        );
+        member.spawn();
+        assert!(!serves(&mut member).await);
+        member.logged("contains both").await;
+        shell(&sandbox, "ls -lR a.etcd | cmp before");
+    }
+    shell(&sandbox, "mv a.etcd/member seed");
+    member.start().await;
+    assert_eq!(keys(&member).await, 2);
+}
+
+#[tokio::test]
+async fn a_forced_cluster_survives_an_interruption_at_any_step() {
+    let sandbox = Sandbox::new();
+    let mut member = flat(&sandbox).await;
+    shell(&sandbox, "cp -R a.etcd flat");
+    let options = member.options.clone();
+    member.add_options("--force-new-cluster");
+    member.start().await;
+    member.put("forced", "3").await;
+    member.kill();
+    member.options = options;
+    shell(&sandbox, "mv a.etcd/member new; mv a.etcd/before-* old");
+    // What a crash leaves in the data directory, and whether the new member counts by then.
+    for (script, is_new) in [
+        ("cp -R ../old member; cp -R ../new $f.new", false),
+        (
+            "cp -R ../old before-$f; cp -R ../new $f.new; mkdir $f.tmp",
+            true,
+        ),
+        ("cp ../flat/* .; cp -R ../new $f.new", true),
+        (
+            "cp ../flat/* .; cp -R ../new $f.new; mkdir $f.out; mv vote $f.out",
+            true,
+        ),
+        // Programs of cluster version 4 move the new files out of `.in`.
+        (
+            "cp -R ../flat $f.out; cp -R ../new $f.in; mv $f.in/vote .",
+            true,
+        ),
+    ] {
+        let enter = "rm -r a.etcd; mkdir a.etcd; cd a.etcd; f=force-new-cluster";
+        shell(&sandbox, &format!("{enter}; {script}"));
+        member.start().await;
+        assert_eq!(keys(&member).await, 2 + i64::from(is_new), "{script}");
+        member.kill();
+        if is_new {
+            let salvage = "salvage kept --data-dir a.etcd/before-force-new-cluster";
+            assert!(sandbox.run(salvage).unwrap().starts_with("Saved 2 keys"));
+            shell(&sandbox, "rm kept; rm -r a.etcd/before-*");
+        }
+        assert_eq!(names(&sandbox.path("a.etcd")), ["member"], "{script}");
+    }
+}
+
+#[tokio::test]
+async fn the_previous_release_refuses_member_until_its_files_are_moved_out() {
+    let Some(old) = harness::needs::variable("PREVIOUS_RELEASE") else {
+        return;
+    };
+    let sandbox = Sandbox::new();
+    let source = sandbox.member("source", "").await;
+    source.put("key", "value").await;
+    fs::write(sandbox.path("backup"), snapshot(&source).await).unwrap();
+    sandbox.run("restore backup --data-dir a.etcd").unwrap();
+    let mut member = sandbox.plain("a", HOLD);
+    member.start().await;
+    member.stop().await;
+
+    member.program = old;
+    member.spawn();
+    assert!(!serves(&mut member).await);
+    member.logged("data written by etcd itself").await;
+    let page = crate::support::in_repository("book/src/reference/older-releases.md");
+    let page = fs::read_to_string(page).unwrap();
+    let remedy = page.lines().find(|line| line.starts_with("mv member/"));
+    shell(&sandbox, &format!("cd a.etcd; {}", remedy.unwrap()));
+    for _ in 0..2 {
+        member.start().await;
+        assert_eq!(keys(&member).await, 1);
+        member.stop().await;
+        member.program = PROGRAM.into();
+    }
+}
