@@ -26,7 +26,8 @@ pub(crate) fn stored(data: &Path, listen: Option<&str>, is_dynamic: bool) -> Opt
         count == 1 && (address.starts_with("127.0.0.1:") || address == "localhost:2380");
     let source = fs::read_to_string(member_directory(data).join(SOURCE));
     let follows = source.map_or(is_dynamic, |source| source.trim() == "listen");
-    let moves = follows && !is_wildcard(listen);
+    // With port 0, the node itself tries the stored address first.
+    let moves = (follows || listen.ends_with(":0")) && !is_wildcard(listen);
     (!is_default && !moves).then_some(address)
 }
 

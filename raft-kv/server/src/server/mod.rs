@@ -28,8 +28,6 @@ pub mod runtime;
 mod settings;
 mod socket;
 mod startup;
-#[cfg(test)]
-mod tests;
 
 use std::net::{SocketAddr, TcpListener};
 use std::time::Duration;

@@ -1,10 +1,53 @@
+//! Joining, saving and stopping.
+
 use std::path::Path;
+use std::time::Duration;
 
+use raft_kv_server::proto::etcdserverpb as pb;
+use raft_kv_server::proto::v3lockpb::LockRequest;
+use raft_kv_server::proto::v3lockpb::lock_client::LockClient;
+use raft_kv_server::server::join::peers_through;
+use raft_kv_server::server::{Server, Settings};
 use raft_kv_store::{Store, api};
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::net::TcpListener;
+use tokio::time::timeout;
 
-use super::*;
-use crate::proto::v3lockpb::LockRequest;
-use crate::proto::v3lockpb::lock_client::LockClient;
+#[tokio::test]
+async fn a_member_that_has_not_published_its_name_yet_is_asked_again() {
+    let listener = TcpListener::bind("127.0.0.1:0").await;
+    let listener = listener.expect("a port is free");
+    let client = listener
+        .local_addr()
+        .expect("the socket is bound")
+        .to_string();
+    let answering = tokio::spawn(async move {
+        for name in ["", r#""name":"one","#] {
+            let (mut stream, _) = listener.accept().await.expect("the client connects");
+            let mut request = Vec::new();
+            while !request.ends_with(b"{}") {
+                if request.starts_with(b"GET") && request.ends_with(b"\r\n\r\n") {
+                    request.clear();
+                    let answer = b"HTTP/1.1 404 Not Found\r\ncontent-length: 0\r\n\r\n";
+                    stream.write_all(answer).await.expect("the client reads");
+                }
+                let read = stream
+                    .read_buf(&mut request)
+                    .await
+                    .expect("the client writes");
+                assert!(read > 0, "the request is incomplete");
+            }
+            let list = format!(r#"{{"members":[{{{name}"peerURLs":["http://host:1"]}}]}}"#);
+            let length = list.len();
+            let answer = format!("HTTP/1.1 200 OK\r\ncontent-length: {length}\r\n\r\n{list}");
+            let written = stream.write_all(answer.as_bytes()).await;
+            written.expect("the client reads the answer");
+        }
+    });
+    let peers = peers_through(&raft_node::transport::Tcp, &client).await;
+    assert_eq!(peers.expect("a member answers"), ["host:1"]);
+    answering.await.expect("the client asked twice");
+}
 
 /// The revision that a member would have after a crash, before it replays its log.
 fn saved_revision(directory: &Path) -> Option<i64> {

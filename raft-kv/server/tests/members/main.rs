@@ -1,5 +1,7 @@
 //! Runs embedded members, and uses them through their services.
 
+mod lifecycle;
+
 use std::io::Write;
 use std::path::Path;
 use std::time::Duration;
