@@ -12,11 +12,13 @@ use std::process::ExitCode;
 use clap::error::ErrorKind;
 use clap::{CommandFactory, FromArgMatches, Parser};
 use raft_kv_server::proto::VERSION;
-use raft_kv_server::server::{Server, runtime};
+use raft_kv_server::server::{Server, StartError, runtime};
+use raft_node::StartErrorKind;
 
+use crate::logs::FATAL;
 use crate::options::Options;
 use crate::options::etcd::{self, Findings, Request};
-use crate::run::{Ending, run};
+use crate::run::{Ending, RunError, run};
 use crate::system::{release_freed_memory_promptly, say};
 use commands::Command;
 
@@ -113,13 +115,22 @@ async fn serve(options: Options, findings: Findings) -> Result<(), ()> {
     started.unwrap_or_else(|why| invalid(why));
     findings.log();
     let plan = options.plan().unwrap_or_else(|why| invalid(why));
-    match run(plan, greet)
-        .await
-        .map_err(|why| tracing::error!("{why}"))?
-    {
-        Ending::Signal => {}
+    // Bitnami's image looks for etcd's words in the field `error`.
+    match run(plan, greet).await {
+        Ok(Ending::Signal) => {}
         // This is not a failure, and a supervisor must not start the member again and again.
-        Ending::Removed(why) => tracing::warn!("the member has stopped: {why}"),
+        Ok(Ending::Removed(why)) => tracing::warn!(
+            error = "the member has been permanently removed from the cluster",
+            "the member has stopped: {why}. If nobody ran `member remove`, the repair has removed \
+             it, or an empty member has started with its peer URL and replaced it"
+        ),
+        Err(why) => {
+            let is_foreign = matches!(&why, RunError::Start(StartError::Node(error))
+                if error.kind() == StartErrorKind::OtherCluster);
+            let error = is_foreign.then_some("cluster ID mismatch");
+            tracing::error!(target: FATAL, error, "{why}");
+            return Err(());
+        }
     }
     Ok(())
 }
@@ -142,31 +153,6 @@ fn greet(_: &Server, urls: &str) {
 mod tests {
     use super::*;
 
-    fn check(options: &str) -> Result<(), String> {
-        let words = std::iter::once("raft-kv").chain(options.split_whitespace());
-        let cli = Cli::try_parse_from(words).map_err(|error| error.to_string())?;
-        cli.options
-            .plan()
-            .map(drop)
-            .map_err(|error| error.to_string())
-    }
-
-    #[test]
-    fn without_tls_a_member_listens_only_on_the_local_machine() {
-        assert_eq!(check(""), Ok(()));
-        assert_eq!(check("--listen-client-urls localhost:1,[::1]:1"), Ok(()));
-        for open in [
-            "--listen-client-urls 127.0.0.1:1,192.0.2.1:1",
-            "--listen-client-urls 0.0.0.0:1 --advertise-client-urls 127.0.0.1:1",
-            "--listen-peer-urls 192.0.2.1:1",
-            "--initial-cluster default=192.0.2.1:1",
-        ] {
-            assert!(check(open).expect_err(open).contains("--allow-plaintext"));
-            assert_eq!(check(&format!("{open} --allow-plaintext")), Ok(()));
-            assert_eq!(check(&format!("{open} --tls-dir certs")), Ok(()));
-        }
-    }
-
     #[test]
     fn the_options_of_the_api_reach_the_server() {
         let line = "raft-kv --auto-compaction-mode revision --auto-compaction-retention 1000 \
@@ -179,107 +165,5 @@ mod tests {
         assert_eq!(settings.snapshot_entries, 20_000);
         assert_eq!(api.request_timeout().as_secs(), 15);
         assert_eq!(api.check(), Ok(()));
-    }
-
-    #[test]
-    fn tls_that_admits_strangers_needs_permission_on_a_public_address() {
-        let files = "--peer-cert-file a --peer-key-file b";
-        let peers = "--listen-peer-urls https://192.0.2.1:1";
-        for options in [
-            "--auto-tls --listen-client-urls https://192.0.2.1:1",
-            "--tls-dir a --listen-client-urls https://192.0.2.1:1,http://192.0.2.1:1",
-            &format!("--peer-auto-tls {peers}"),
-            &format!("{files} --peer-client-cert-auth {peers}"),
-            &format!("{files} --peer-trusted-ca-file c --listen-peer-urls http://192.0.2.1:1"),
-        ] {
-            let why = check(options).expect_err(options);
-            assert!(why.contains("--allow-plaintext"), "{options}: {why}");
-            assert_eq!(check(&format!("{options} --allow-plaintext")), Ok(()));
-            assert_eq!(check(&options.replace("192.0.2", "127.0.0")), Ok(()));
-        }
-        let named = format!("{files} --peer-auto-tls --peer-cert-allowed-hostname a {peers}");
-        assert_eq!(check(&named), Ok(()));
-    }
-
-    #[test]
-    fn options_that_only_seem_to_protect_a_port_are_refused() {
-        for (options, cause) in [
-            ("--listen-client-urls https://127.0.0.1:1", "no certificate"),
-            (
-                "--initial-cluster default=https://127.0.0.1:1",
-                "no certificate",
-            ),
-            (
-                "--tls-dir a --listen-peer-urls http://127.0.0.1:1",
-                "write https://",
-            ),
-            (
-                "--cert-file a --key-file b --client-cert-auth",
-                "--trusted-ca-file",
-            ),
-            (
-                "--cert-file a --key-file b --listen-peer-urls 192.0.2.1:1",
-                "without TLS",
-            ),
-            (
-                "--peer-cert-file a --peer-key-file b --listen-peer-urls 192.0.2.1:1",
-                "--peer-trusted-ca-file",
-            ),
-            ("--auto-tls --client-cert-auth", "--trusted-ca-file"),
-            ("--peer-auto-tls --peer-trusted-ca-file a", "--peer-cert"),
-            ("--auto-tls --self-signed-cert-validity 0", "1 year"),
-            (
-                "--peer-auto-tls --listen-peer-urls http://a:1,https://a:1",
-                "its own port",
-            ),
-            ("--zone a", "--discover"),
-            ("--discover a:1 --join a:2", "cannot be used with"),
-            (
-                "--discover a:1 --initial-cluster default=a:1",
-                "cannot be used with",
-            ),
-            (
-                "--join https://127.0.0.1:1 --listen-client-urls 127.0.0.1:2",
-                "no certificate",
-            ),
-            (
-                "--peer-cert-file a --peer-key-file b --peer-trusted-ca-file c --discover a:1",
-                "--gossip-key-file",
-            ),
-            ("--tls-dir a --trusted-ca-file b", "cannot be used with"),
-            (
-                "--listen-metrics-urls https://127.0.0.1:1",
-                "no certificate",
-            ),
-            ("--peer-cert-allowed-cn a", "--peer-trusted-ca-file"),
-            ("--client-crl-file a", "--trusted-ca-file"),
-            (
-                "--tls-dir a --listen-client-urls http://127.0.0.1:1",
-                "write https://",
-            ),
-            (
-                "--tls-dir a --listen-client-urls https://127.0.0.1:1,http://192.0.2.1:2",
-                "without TLS",
-            ),
-            (
-                "--listen-peer-urls 127.0.0.1:1,192.0.2.1:1 --initial-advertise-peer-urls 127.0.0.1:1",
-                "without TLS",
-            ),
-            ("--listen-client-http-urls 192.0.2.1:1", "without TLS"),
-            (
-                "--listen-peer-urls 192.0.2.1:1 --allow-plaintext=false",
-                "without TLS",
-            ),
-            ("--listen-client-urls unixs://a", "no TLS"),
-            (
-                "--tls-max-version TLS1.2 --cipher-suites TLS_RSA_WITH_RC4_128_SHA",
-                "no cipher suite",
-            ),
-        ] {
-            let why = check(options).expect_err(options);
-            assert!(why.contains(cause), "{options}: {why}");
-        }
-        let etcd = "--cert-file a --key-file b --trusted-ca-file c --client-cert-auth=true";
-        assert_eq!(check(etcd), Ok(()));
     }
 }

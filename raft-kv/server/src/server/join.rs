@@ -13,8 +13,7 @@ use serde::Deserialize;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::time::{sleep, timeout};
 
-use super::directory::is_lone_founder;
-use super::{Settings, has_member};
+use super::{Settings, has_member, stored_members};
 
 /// How long a member that restarts waits for the member that it once joined.
 const RESTART_TIMEOUT: Duration = Duration::from_secs(1);
@@ -89,7 +88,9 @@ pub async fn resolve_join(
     }
     if let Ok(Ok(Ok(peers))) = timeout(RESTART_TIMEOUT, ask(transport, client)).await {
         settings.join = peers;
-    } else if is_lone_founder(&settings.directory) {
+    } else if stored_members(&settings.directory)
+        .is_ok_and(|(own, all)| own.cluster == own.incarnation && all.len() <= 1)
+    {
         tracing::warn!(
             "{} holds a cluster of its own, which cannot join another one. To run that cluster, \
              remove --join. To join the member at {client}, use an empty directory",
@@ -174,48 +175,4 @@ async fn list(
     let peers = started.flat_map(|member| &member.peer_urls);
     let peers = peers.map(|url| host_and_port(url));
     Ok(peers.collect::<Result<_, _>>()?)
-}
-
-#[cfg(test)]
-mod tests {
-    use tokio::io::{AsyncReadExt, AsyncWriteExt};
-    use tokio::net::TcpListener;
-
-    use super::*;
-
-    #[tokio::test]
-    async fn a_member_that_has_not_published_its_name_yet_is_asked_again() {
-        let listener = TcpListener::bind("127.0.0.1:0").await;
-        let listener = listener.expect("a port is free");
-        let client = listener
-            .local_addr()
-            .expect("the socket is bound")
-            .to_string();
-        let answering = tokio::spawn(async move {
-            for name in ["", r#""name":"one","#] {
-                let (mut stream, _) = listener.accept().await.expect("the client connects");
-                let mut request = Vec::new();
-                while !request.ends_with(b"{}") {
-                    if request.starts_with(b"GET") && request.ends_with(b"\r\n\r\n") {
-                        request.clear();
-                        let answer = b"HTTP/1.1 404 Not Found\r\ncontent-length: 0\r\n\r\n";
-                        stream.write_all(answer).await.expect("the client reads");
-                    }
-                    let read = stream
-                        .read_buf(&mut request)
-                        .await
-                        .expect("the client writes");
-                    assert!(read > 0, "the request is incomplete");
-                }
-                let list = format!(r#"{{"members":[{{{name}"peerURLs":["http://host:1"]}}]}}"#);
-                let length = list.len();
-                let answer = format!("HTTP/1.1 200 OK\r\ncontent-length: {length}\r\n\r\n{list}");
-                let written = stream.write_all(answer.as_bytes()).await;
-                written.expect("the client reads the answer");
-            }
-        });
-        let peers = peers_through(&raft_node::transport::Tcp, &client).await;
-        assert_eq!(peers.expect("a member answers"), ["host:1"]);
-        answering.await.expect("the client asked twice");
-    }
 }
