@@ -1,8 +1,9 @@
 //! The connections between members, also while they move to TLS or to other addresses.
 //!
-//! The rule: a member whose peer URLs all use `https` never sends or accepts plain text. A member
-//! that has both a certificate and an `http` URL bridges the gap: that URL also accepts TLS, and the
-//! member tries TLS before plain text. So nobody needs to know the schemes of the others.
+//! The rule: an `https` URL never accepts plain text, and a member that advertises one never sends
+//! it. A member that has a certificate and advertises an `http` URL bridges the gap: that URL also
+//! accepts TLS, and the member tries TLS before plain text. So nobody needs to know the schemes of
+//! the others.
 
 use std::io::{self, ErrorKind};
 use std::sync::{Arc, OnceLock};
@@ -47,6 +48,8 @@ pub(crate) struct Peers {
     connections: Connections,
     addresses: Arc<PeerAddresses>,
     updated: Arc<OnceLock<UpdatedAddresses>>,
+    /// Whether the node's own address, which it advertises, accepts both TLS and plain text.
+    has_both: Arc<OnceLock<bool>>,
 }
 
 #[derive(Default)]
@@ -62,6 +65,7 @@ impl Peers {
             connections,
             addresses: Arc::new(addresses),
             updated: Arc::default(),
+            has_both: Arc::default(),
         }
     }
 
@@ -71,7 +75,7 @@ impl Peers {
     }
 
     async fn connect_at(&self, address: &str) -> io::Result<Box<dyn Stream>> {
-        let has_both = self.connections.tls.is_some() && !self.addresses.plain.is_empty();
+        let has_both = self.has_both.get() == Some(&true);
         match self.connections.connect(address).await {
             Err(error) if has_both && error.kind() != ErrorKind::ConnectionRefused => {
                 tracing::debug!("trying {address} without TLS: {error}");
@@ -98,6 +102,8 @@ impl Transport for Peers {
         let all = std::iter::once(address.to_owned()).chain(self.addresses.more.clone());
         let (plain, secure): (Vec<_>, Vec<_>) =
             all.partition(|it| tls.is_none() || self.addresses.plain.contains(it));
+        let has_both = tls.is_some() && plain.iter().any(|it| it == address);
+        self.has_both.get_or_init(|| has_both);
         let (mut listener, mut own) = (Listener::default(), String::new());
         if let Some((first, more)) = plain.split_first() {
             (listener.plain, own) = Sockets(more.into()).listen(first).await?;

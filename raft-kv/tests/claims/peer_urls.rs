@@ -66,13 +66,18 @@ async fn members_move_to_tls_one_at_a_time_and_never_fall_back() {
         restart_at(&mut members[index], url).await;
         all_work(&members).await;
     }
+    // An `http` URL that is not advertised changes nothing.
+    let spare = sandbox.plain("spare", "");
+    let unused = [&spare.client, &spare.peer, &spare.metrics];
     for (index, url) in secure.iter().enumerate() {
         let id = listed(&members[0], &plain[index]).await;
         until("the update", async || {
             update(&members[0], id, url).await.ok()
         })
         .await;
-        restart_at(&mut members[index], url).await;
+        members[index].add_options(&format!("--initial-advertise-peer-urls {url}"));
+        let urls = format!("http://{},{url}", unused[index]);
+        restart_at(&mut members[index], &urls).await;
         all_work(&members).await;
         assert_eq!(listed(&members[2], url).await, id);
     }
