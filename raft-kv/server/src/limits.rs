@@ -22,8 +22,8 @@ pub const MAX_REQUEST_CEILING: usize = 10 << 20;
 /// From cluster version 3 on, every member applies transactions of up to this size.
 pub const MAX_OPERATIONS_CEILING: usize = 65_536;
 
-/// The size at which a message of `RangeStream` is complete, in bytes.
-pub const RANGE_STREAM_CHUNK: usize = 1 << 20;
+/// The size at which a message of `RangeStream` is complete, in bytes. It needs no reservation.
+pub const RANGE_STREAM_CHUNK: usize = SMALL_ANSWER;
 
 /// The default maximum size of any gRPC message from a client, in bytes.
 pub const MAX_GRPC_MESSAGE: usize = 2 << 20;
@@ -39,6 +39,15 @@ pub const MAX_RANGE: usize = 1 << 30;
 /// The memory that the large answers of a member share, in bytes.
 pub const ANSWER_MEMORY: u32 = 512 << 20;
 
+/// The memory that pages have to themselves besides, in bytes. Medium answers have as much.
+pub const OWN_MEMORY: u32 = 128 << 20;
+
+/// A read is a *page* if it asks for at most this many keys: the most that Kubernetes asks for.
+pub const PAGE_KEYS: i64 = 10_000;
+
+/// A page of up to this many bytes reserves [`MEDIUM_SHARE`] while it is built.
+pub const PAGE_ANSWER: usize = 16 << 20;
+
 /// An answer of up to this many bytes takes nothing from [`ANSWER_MEMORY`], and so never waits.
 pub const SMALL_ANSWER: usize = 256 << 10;
 
@@ -52,7 +61,7 @@ pub const MEDIUM_SHARE: u32 = 48 << 20;
 /// large enough that only one such answer is built at a time.
 pub const LARGE_SHARE: u32 = 288 << 20;
 
-/// The bytes that a `RangeStream` reserves for its messages in progress.
+/// Has no effect: a `RangeStream` reserves no memory.
 pub const STREAM_SHARE: u32 = 8 << 20;
 
 /// How long the client of a large answer may stall while other answers wait for memory.
@@ -169,6 +178,6 @@ const _: () = {
     assert!(2 * MAX_ACCESS < raft_node::MAX_COMMAND);
     assert!(MAX_ACCESS < MAX_RECORD && MAX_RECORD <= MAX_RECORDS_SIZE);
     assert!(SMALL_ANSWER < MEDIUM_ANSWER && MEDIUM_ANSWER < MAX_ANSWER);
-    assert!(ANSWER_MEMORY < 2 * LARGE_SHARE && LARGE_SHARE + MEDIUM_SHARE <= ANSWER_MEMORY);
+    assert!(ANSWER_MEMORY < 2 * LARGE_SHARE && MEDIUM_SHARE <= OWN_MEMORY);
     assert!(MAX_ANSWER <= MAX_RANGE && MAX_STREAM_WATCHES <= MAX_WATCHES);
 };

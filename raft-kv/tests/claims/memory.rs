@@ -5,7 +5,13 @@ use axum::http::Request;
 use prost::Message;
 use raft_kv_server::proto::etcdserverpb::kv_client::KvClient;
 use raft_kv_server::proto::etcdserverpb::request_op::Request as Operation;
-use raft_kv_server::proto::etcdserverpb::{RangeRequest, RequestOp, TxnRequest};
+use raft_kv_server::proto::etcdserverpb::watch_request::RequestUnion;
+use raft_kv_server::proto::etcdserverpb::{
+    RangeRequest, RequestOp, TxnRequest, WatchCreateRequest, WatchRequest,
+};
+use raft_kv_server::proto::v3electionpb::LeaderRequest;
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::net::TcpStream;
 use tokio::task::JoinSet;
 use tokio_stream::StreamExt;
 use tonic::transport::Channel;
@@ -81,7 +87,7 @@ fn grpc(path: &'static str, message: &impl Message) -> Call {
     (path, "application/grpc", body)
 }
 
-/// The ways to list all keys: a range, a transaction, a stream and JSON.
+/// The ways to list all keys: a stream, a range, a transaction and JSON.
 fn lists() -> [Call; 4] {
     let range = RangeRequest {
         key: "0".into(),
@@ -95,9 +101,9 @@ fn lists() -> [Call; 4] {
     };
     let json = r#"{"key":"MA==","range_end":"MQ=="}"#;
     [
+        grpc("/etcdserverpb.KV/RangeStream", &range),
         grpc("/etcdserverpb.KV/Range", &range),
         grpc("/etcdserverpb.KV/Txn", &txn),
-        grpc("/etcdserverpb.KV/RangeStream", &range),
         ("/v3/kv/range", "application/json", json.into()),
     ]
 }
@@ -130,7 +136,7 @@ async fn every_kind_of_large_answer_holds_its_memory_until_it_is_read_or_cancell
     for key in 0..10 {
         member.put(&format!("{key:04}"), &"v".repeat(MIB)).await;
     }
-    for call in lists() {
+    for call in lists().into_iter().skip(1) {
         let answer = ask(member.channel(), call.clone()).await;
         until("a reservation of about the answer's size", async || {
             member
@@ -146,31 +152,99 @@ async fn every_kind_of_large_answer_holds_its_memory_until_it_is_read_or_cancell
 }
 
 #[tokio::test]
-async fn many_large_lists_wait_for_memory_while_small_requests_go_on() {
+async fn many_large_lists_wait_for_memory_while_other_reads_go_on() {
+    const KEYS: usize = 80;
     let sandbox = Sandbox::new();
     let mut member = sandbox.plain("a", "");
     member.start().await;
-    for key in 0..100 {
+    for key in 0..KEYS {
         member.put(&format!("{key:04}"), &"v".repeat(MIB)).await;
     }
-    let (lists, mut unread, mut readers) = (lists(), Vec::new(), JoinSet::new());
+    let [stream, range, txn, _] = lists();
+    let (mut unread, mut waiting) = (Vec::new(), JoinSet::new());
     for _ in 0..3 {
-        unread.push(ask(member.channel(), lists[0].clone()).await);
+        unread.push(ask(member.channel(), range.clone()).await);
     }
-    // JSON is too slow for this much data in a debug build.
-    for call in lists[..3].iter().cycle().take(12) {
-        let answer = ask(member.channel(), call.clone());
-        readers.spawn(async { length(answer.await).await });
+    // Together, these would take more than the limit below.
+    for call in [range, txn].into_iter().cycle().take(12) {
+        waiting.spawn(ask(member.channel(), call));
     }
     member.logged("further ones have to wait").await;
-    member.put("1000", "small").await;
-    read(&member, 1000, 1).await;
 
-    for length in readers.join_all().await {
-        assert!(length > Some(100 * MIB), "{length:?}");
+    let get = RangeRequest {
+        key: "0000".into(),
+        ..RangeRequest::default()
+    };
+    let medium = RangeRequest {
+        range_end: "0002".into(),
+        ..get.clone()
+    };
+    let small = [get, medium].map(|it| grpc("/etcdserverpb.KV/Range", &it));
+    for call in small.into_iter().chain([stream]) {
+        let mut pieces = ask(member.channel(), call).await.into_data_stream();
+        pieces.next().await.unwrap().unwrap();
     }
+    read(&member, 0, 10).await;
+    assert!(!member.log().contains("reads too slowly"), "a read waited");
+
+    // The unread answers make room. Reading all the others would take long in a debug build.
+    let first = waiting.join_next().await.unwrap().unwrap();
+    assert!(length(first).await > Some(KEYS * MIB));
     let peak = memory(&member, "VmHWM") / MIB;
     assert!(peak < 1024, "{peak} MiB");
     member.logged("reads too slowly").await;
     assert_eq!(length(unread.remove(0)).await, None);
+}
+
+#[tokio::test]
+async fn a_stream_gives_back_the_memory_of_a_large_answer() {
+    const WARM_UP: usize = 4;
+    const STREAMS: usize = 12;
+    const LARGE: usize = 4 * MIB;
+    let sandbox = Sandbox::new();
+    let mut member = sandbox.plain("a", "--max-request-bytes 5000000");
+    member.start().await;
+    member.put("k/1", &"v".repeat(LARGE)).await;
+    let create = WatchCreateRequest {
+        key: "k/1".into(),
+        start_revision: 1,
+        ..WatchCreateRequest::default()
+    };
+    let request_union = Some(RequestUnion::CreateRequest(create));
+    let watch = grpc("/etcdserverpb.Watch/Watch", &WatchRequest { request_union });
+    let name = "k".into();
+    let observe = grpc("/v3electionpb.Election/Observe", &LeaderRequest { name });
+    let json = r#"{"create_request":{"key":"ay8x","start_revision":1}}"#;
+    let length = json.len();
+    let json = format!("POST /v3/watch HTTP/1.1\r\ncontent-length: {length}\r\n\r\n{json}");
+
+    let (mut calls, mut connections) = (Vec::new(), Vec::new());
+    let mut before = 0;
+    for round in 0..WARM_UP + STREAMS {
+        if round == WARM_UP {
+            before = memory(&member, "RssAnon");
+        }
+        for call in [&watch, &observe] {
+            let mut pieces = ask(member.channel(), call.clone()).await.into_data_stream();
+            let mut length = 0;
+            while length < LARGE {
+                length += pieces.next().await.unwrap().unwrap().len();
+            }
+            calls.push(pieces);
+        }
+        let mut connection = TcpStream::connect(&member.client).await.unwrap();
+        connection.write_all(json.as_bytes()).await.unwrap();
+        let mut base64 = vec![0; LARGE / 3 * 4];
+        connection.read_exact(&mut base64).await.unwrap();
+        connections.push(connection);
+    }
+    until(
+        "less memory than one kind of stream has received",
+        async || {
+            // The allocator returns memory only while it is used.
+            member.put("other", "").await;
+            (memory(&member, "RssAnon") < before + STREAMS * LARGE * 3 / 4).then_some(())
+        },
+    )
+    .await;
 }

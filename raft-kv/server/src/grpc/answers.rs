@@ -5,6 +5,9 @@
 //!
 //! The size of an answer is unknown until it is built. So a call tries one [`Size`] after another,
 //! and returns what it does not need once the answer is encoded.
+//!
+//! Slow clients can hold the common memory for minutes. So pages and medium answers each have a
+//! pool of their own besides, and wait only for answers of the same kind.
 
 use std::pin::Pin;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -22,7 +25,7 @@ use tokio::time::{Instant, timeout};
 use crate::limit_log;
 use crate::limits::{
     ANSWER_MEMORY, LARGE_SHARE, MAX_ANSWER_STALL, MAX_RANGE, MEDIUM_ANSWER, MEDIUM_SHARE,
-    MIN_ANSWER_RATE, SMALL_ANSWER, STREAM_SHARE,
+    MIN_ANSWER_RATE, OWN_MEMORY, PAGE_ANSWER, SMALL_ANSWER,
 };
 
 /// A connection gets an answer in pieces of this many bytes.
@@ -36,6 +39,8 @@ const RECHECK: Duration = Duration::from_millis(250);
 pub(crate) enum Size {
     /// Needs no reservation.
     Small,
+    /// Has few keys, and so needs less memory for each byte than a medium answer.
+    Page,
     Medium,
     Large,
 }
@@ -44,33 +49,27 @@ impl Size {
     pub(crate) fn max_bytes(self) -> usize {
         match self {
             Size::Small => SMALL_ANSWER,
+            Size::Page => PAGE_ANSWER,
             Size::Medium => MEDIUM_ANSWER,
             Size::Large => MAX_RANGE,
         }
     }
-
-    pub(crate) fn next(self) -> Option<Size> {
-        match self {
-            Size::Small => Some(Size::Medium),
-            Size::Medium => Some(Size::Large),
-            Size::Large => None,
-        }
-    }
 }
 
-/// The memory for the answers of one member.
+/// The memory for the answers of one member. Each pool has one permit for each byte.
 pub(crate) struct Budget {
-    /// One permit for each byte.
-    free: Arc<Semaphore>,
-    /// Large answers queue here first, so that a smaller one waits behind at most one of them.
-    large: tokio::sync::Mutex<()>,
+    common: Arc<Semaphore>,
+    pages: Arc<Semaphore>,
+    medium: Arc<Semaphore>,
 }
 
 impl Default for Budget {
     fn default() -> Self {
+        let pool = |bytes| Arc::new(Semaphore::new(bytes as usize));
         Budget {
-            free: Arc::new(Semaphore::new(ANSWER_MEMORY as usize)),
-            large: tokio::sync::Mutex::default(),
+            common: pool(ANSWER_MEMORY),
+            pages: pool(OWN_MEMORY),
+            medium: pool(OWN_MEMORY),
         }
     }
 }
@@ -78,19 +77,22 @@ impl Default for Budget {
 impl Budget {
     /// The reserved bytes. While a call waits, it collects all that become free.
     pub(crate) fn reserved(&self) -> u64 {
-        u64::from(ANSWER_MEMORY) - self.free.available_permits() as u64
+        let free = [&self.common, &self.pages, &self.medium].map(|it| it.available_permits());
+        u64::from(ANSWER_MEMORY + 2 * OWN_MEMORY) - free.iter().sum::<usize>() as u64
     }
 
-    fn is_exhausted(&self) -> bool {
-        self.free.available_permits() == 0
+    /// The bytes that it takes to build an answer of `size`, and the pool that it has to itself.
+    fn share(&self, size: Size) -> (u32, Option<Arc<Semaphore>>) {
+        match size {
+            Size::Small => (0, None),
+            Size::Page => (MEDIUM_SHARE, Some(Arc::clone(&self.pages))),
+            Size::Medium => (MEDIUM_SHARE, Some(Arc::clone(&self.medium))),
+            Size::Large => (LARGE_SHARE, None),
+        }
     }
 }
 
-struct Reservation {
-    memory: OwnedSemaphorePermit,
-    /// A stream needs its memory for one message after another.
-    is_stream: bool,
-}
+type Reservation = OwnedSemaphorePermit;
 
 /// What one call has reserved. The router adds it to the request's extensions. Clones share the
 /// reservation, so work that goes on after its client has left must keep a clone.
@@ -117,57 +119,40 @@ impl Account {
         self.0.1.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Gives up the current reservation, and waits for the memory to build an answer of `size`.
-    pub(crate) async fn reserve(&self, size: Size) {
-        *self.reservation() = None;
-        let memory = match size {
-            Size::Small => None,
-            Size::Medium => self.acquire(MEDIUM_SHARE).await,
-            Size::Large => {
-                let _turn = self.budget().large.lock().await;
-                self.acquire(LARGE_SHARE).await
-            }
-        };
-        let is_stream = false;
-        *self.reservation() = memory.map(|memory| Reservation { memory, is_stream });
-    }
-
-    /// Reserves the memory for a medium answer if that takes no waiting. Returns whether it has.
-    pub(crate) fn try_reserve_medium(&self) -> bool {
-        let is_stream = false;
-        self.try_reserve(MEDIUM_SHARE, is_stream)
-    }
-
-    /// Reserves the memory of a `RangeStream` if that takes no waiting. Returns whether it has.
-    pub(crate) fn try_reserve_stream(&self) -> bool {
-        let is_stream = true;
-        self.try_reserve(STREAM_SHARE, is_stream)
-    }
-
-    fn try_reserve(&self, bytes: u32, is_stream: bool) -> bool {
-        let memory = Arc::clone(&self.budget().free).try_acquire_many_owned(bytes);
+    /// Gives up the current reservation, and reserves the memory to build an answer of `size` if
+    /// that takes no waiting. Returns whether it has.
+    pub(crate) fn try_reserve(&self, size: Size) -> bool {
         let mut reservation = self.reservation();
-        *reservation = memory.ok().map(|memory| Reservation { memory, is_stream });
+        *reservation = None;
+        if size == Size::Small {
+            return true;
+        }
+        let (bytes, own) = self.budget().share(size);
+        let mut pools = [Arc::clone(&self.budget().common)].into_iter().chain(own);
+        *reservation = pools.find_map(|pool| pool.try_acquire_many_owned(bytes).ok());
         reservation.is_some()
     }
 
-    /// Waits for the memory of a `RangeStream`.
-    pub(crate) async fn reserve_stream(&self) {
-        let (memory, is_stream) = (self.acquire(STREAM_SHARE).await, true);
-        *self.reservation() = memory.map(|memory| Reservation { memory, is_stream });
-    }
-
-    async fn acquire(&self, bytes: u32) -> Option<OwnedSemaphorePermit> {
-        let free = Arc::clone(&self.budget().free);
-        if free.available_permits() < bytes as usize {
-            limit_log::reached(
-                "answer_memory",
-                "the memory for large answers is in use, so further ones have to wait. Clients \
-                 should read in pages, or with RangeStream",
-            );
+    /// Gives up the current reservation, and waits for the memory to build an answer of `size`.
+    pub(crate) async fn reserve(&self, size: Size) {
+        if self.try_reserve(size) {
+            return;
         }
-        // The semaphore is never closed.
-        free.acquire_many_owned(bytes).await.ok()
+        limit_log::reached(
+            "answer_memory",
+            "the memory for large answers is in use, so further ones have to wait. Clients \
+             should read in pages, or with RangeStream",
+        );
+        let (bytes, own) = self.budget().share(size);
+        let acquire = async |pool: Option<Arc<Semaphore>>| {
+            // The semaphores are never closed.
+            pool?.acquire_many_owned(bytes).await.ok()
+        };
+        let memory = tokio::select! {
+            memory = acquire(Some(Arc::clone(&self.budget().common))) => memory,
+            Some(memory) = acquire(own) => Some(memory),
+        };
+        *self.reservation() = memory;
     }
 
     /// Ties the reservation, if there is one, to the body of `response`.
@@ -195,11 +180,15 @@ impl Account {
 
     /// Frees all but the `bytes` of an encoded answer.
     fn shrink(&self, bytes: usize) {
-        if let Some(Reservation { memory, is_stream }) = &mut *self.reservation()
-            && !*is_stream
-        {
+        if let Some(memory) = &mut *self.reservation() {
             drop(memory.split(memory.num_permits().saturating_sub(bytes)));
         }
+    }
+
+    /// Whether other calls wait for the pool that the reservation is from.
+    fn is_needed(&self) -> bool {
+        let is_exhausted = |memory: &Reservation| memory.semaphore().available_permits() == 0;
+        self.reservation().as_ref().is_some_and(is_exhausted)
     }
 }
 
@@ -242,7 +231,7 @@ impl Delivery {
                 slot.ok()?.send(piece);
                 return Some(());
             }
-            if self.account.budget().is_exhausted() {
+            if self.account.is_needed() {
                 limit_log::reached(
                     "slow_reader",
                     "aborted a large answer: its client reads too slowly, and other answers need \
@@ -316,17 +305,29 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn clients_that_never_read_delay_the_others_for_a_limited_time() {
-        let (budget, mut unread) = (Arc::default(), Vec::new());
-        for _ in 0..ANSWER_MEMORY / STREAM_SHARE {
-            let account = Account::new(Arc::clone(&budget));
-            account.reserve_stream().await;
-            unread.push(account.deliver(Response::new(vec![0; 2 * PIECE].into())));
+    async fn clients_that_never_read_delay_only_their_own_kind_and_for_a_limited_time() {
+        for (slow, other) in [
+            (Size::Large, Size::Medium),
+            (Size::Large, Size::Page),
+            (Size::Medium, Size::Page),
+            (Size::Page, Size::Medium),
+        ] {
+            let (budget, mut unread) = (Arc::default(), Vec::new());
+            let answer = Bytes::from(vec![0; ANSWER]);
+            while let account = Account::new(Arc::clone(&budget))
+                && account.try_reserve(slow)
+            {
+                unread.push(account.deliver(Response::new(answer.clone().into())));
+                // The delivery returns what the answer does not need.
+                tokio::task::yield_now().await;
+            }
+            let began = Instant::now();
+            let (waiting, other) = tokio::join!(
+                timeout(2 * MAX_ANSWER_STALL, reserved(&budget, slow)),
+                timeout(RECHECK, reserved(&budget, other)),
+            );
+            assert!(other.is_ok(), "behind {slow:?}");
+            assert!(waiting.is_ok() && began.elapsed() >= MAX_ANSWER_STALL);
         }
-        let began = Instant::now();
-        reserved(&budget, Size::Small).await;
-        assert_eq!(began.elapsed(), Duration::ZERO);
-        let large = timeout(2 * MAX_ANSWER_STALL, reserved(&budget, Size::Large)).await;
-        assert!(large.is_ok() && began.elapsed() >= MAX_ANSWER_STALL);
     }
 }

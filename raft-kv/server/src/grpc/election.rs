@@ -124,7 +124,7 @@ impl Election for ElectionService {
             hub: self.hub.clone(),
             name: request.into_inner().name,
             answers: answers.clone(),
-            told: KeyValue::default(),
+            told: None,
         };
         tokio::spawn(async move {
             tokio::select! {
@@ -158,8 +158,8 @@ struct Observer {
     hub: Hub,
     name: Bytes,
     answers: mpsc::Sender<Result<LeaderResponse, Status>>,
-    /// What the client was told last.
-    told: KeyValue,
+    /// The key and the revision that the client was told last.
+    told: Option<(Vec<u8>, Revision)>,
 }
 
 impl Observer {
@@ -169,7 +169,7 @@ impl Observer {
         loop {
             let view = self.member.view().await?;
             let leader = find(&view, oldest(&self.name)).await?;
-            self.tell(leader.as_ref(), view.revision()).await;
+            let leader = self.tell(leader, view.revision()).await;
             let watched = events.watch_bare(0, queue_keys(&self.name), view.revision() + 1);
             watched.map_err(|full| Status::resource_exhausted(format!("etcdserver: {full}")))?;
             drop(view);
@@ -183,7 +183,7 @@ impl Observer {
     /// been compacted.
     async fn follow(
         &mut self,
-        mut leader: Option<KeyValue>,
+        mut leader: Option<Vec<u8>>,
         changes: &mut Subscription,
     ) -> Result<(), Status> {
         loop {
@@ -192,11 +192,11 @@ impl Observer {
                 return Ok(());
             };
             for event in events {
-                if leader.as_ref().is_some_and(|it| it.key != event.kv.key) {
+                if leader.as_ref().is_some_and(|it| *it != event.kv.key) {
                     continue;
                 }
                 let revision = event.kv.mod_revision;
-                leader = if event.is_delete {
+                let next = if event.is_delete {
                     let next = Range {
                         revision,
                         ..oldest(&self.name)
@@ -208,22 +208,24 @@ impl Observer {
                 } else {
                     Some(event.kv)
                 };
-                self.tell(leader.as_ref(), revision).await;
+                leader = self.tell(next, revision).await;
             }
         }
     }
 
-    async fn tell(&mut self, leader: Option<&KeyValue>, revision: Revision) {
-        if let Some(leader) = leader
-            && *leader != self.told
-        {
-            self.told = leader.clone();
+    /// Returns a copy of the leader's key. The original would keep the value in memory.
+    async fn tell(&mut self, leader: Option<KeyValue>, revision: Revision) -> Option<Vec<u8>> {
+        let leader = leader?;
+        let key = leader.key.to_vec();
+        let news = (key.clone(), leader.mod_revision);
+        if self.told.replace(news) != self.told {
             let answer = LeaderResponse {
                 header: Some(self.member.header(revision)),
-                kv: Some(leader.clone().into()),
+                kv: Some(leader.into()),
             };
             // Ignore the error: the task in `observe` ends when the client disconnects.
             let _ = self.answers.send(Ok(answer)).await;
         }
+        Some(key)
     }
 }

@@ -2,7 +2,7 @@
 
 use std::convert::Infallible;
 use std::pin::Pin;
-use std::task::{Context, Poll};
+use std::task::{Context, Poll, ready};
 
 use axum::body::{Bytes, HttpBody};
 use axum::http::{HeaderMap, Request, Response};
@@ -12,6 +12,7 @@ use tonic::body::Body;
 use tonic::server::NamedService;
 use tower::Service;
 
+use super::framing::{LARGE_FRAME, NextBody};
 use crate::errors;
 use crate::member::Member;
 use crate::member::watchdog::Fault;
@@ -79,18 +80,19 @@ where
         }
         let (mut closed, answer) = (self.closed(), self.service.call(request));
         Box::pin(async move {
-            let Ok(response) = tokio::select! {
+            let Ok(mut response) = tokio::select! {
                 biased;
                 status = &mut closed => return Ok(status.into_http()),
                 response = answer => response,
             };
-            Ok(response.map(|body| Body::new(Gated(Some((body, closed))))))
+            let next = response.extensions_mut().remove();
+            Ok(response.map(|body| Body::new(Gated(Some((body, next, closed))))))
         })
     }
 }
 
-/// The body of an answer, and the future that ends it early. `None` after that end.
-struct Gated(Option<(Body, Boxed<Status>)>);
+/// The body of an answer, its successor, and the future that ends it early. `None` after that end.
+struct Gated(Option<(Body, Option<NextBody>, Boxed<Status>)>);
 
 impl HttpBody for Gated {
     type Data = Bytes;
@@ -100,11 +102,17 @@ impl HttpBody for Gated {
         mut self: Pin<&mut Self>,
         context: &mut Context<'_>,
     ) -> Poll<Option<Result<Frame<Bytes>, Status>>> {
-        let Some((body, closed)) = &mut self.0 else {
+        let Some((body, next, closed)) = &mut self.0 else {
             return Poll::Ready(None);
         };
         let Poll::Ready(status) = closed.as_mut().poll(context) else {
-            return Pin::new(body).poll_frame(context);
+            let frame = ready!(Pin::new(&mut *body).poll_frame(context));
+            if let (Some(Ok(frame)), Some(next)) = (&frame, next)
+                && frame.data_ref().is_some_and(|it| it.len() >= LARGE_FRAME)
+            {
+                *body = next.0();
+            }
+            return Poll::Ready(frame);
         };
         self.0 = None;
         let mut trailers = HeaderMap::new();
@@ -113,6 +121,8 @@ impl HttpBody for Gated {
     }
 
     fn is_end_stream(&self) -> bool {
-        self.0.as_ref().is_none_or(|(body, _)| body.is_end_stream())
+        self.0
+            .as_ref()
+            .is_none_or(|(body, ..)| body.is_end_stream())
     }
 }

@@ -13,7 +13,7 @@ use crate::formats::LIMITS_SINCE_VERSION;
 use crate::grpc::answers::{Account, Size};
 use crate::grpc::convert;
 use crate::limit_log;
-use crate::limits::MAX_RANGE;
+use crate::limits::{MAX_RANGE, PAGE_KEYS};
 use crate::member::Member;
 use crate::proto::etcdserverpb::kv_server::Kv;
 use crate::proto::etcdserverpb::request_op::Request as Operation;
@@ -21,6 +21,10 @@ use crate::proto::etcdserverpb::{
     CompactionRequest, CompactionResponse, DeleteRangeRequest, DeleteRangeResponse, PutRequest,
     PutResponse, RangeRequest, RangeResponse, TxnRequest, TxnResponse,
 };
+
+/// The sizes that are tried for an answer, one after another.
+const PAGE: &[Size] = &[Size::Small, Size::Page, Size::Large];
+const LIST: &[Size] = &[Size::Small, Size::Medium, Size::Large];
 
 /// The `KV` service of one member.
 #[derive(Clone)]
@@ -154,7 +158,7 @@ async fn write(
             Ok(()) if !is_checked_again => view.check_answer(&command),
             checked => Ok(checked),
         };
-        let (_, checked) = read_in_budget(member, account, Size::Small, check).await?;
+        let (_, checked) = read_in_budget(member, account, LIST, check).await?;
         checked.map_err(errors::from_store)?;
     }
     member.write(command).await
@@ -180,8 +184,11 @@ async fn run_txn(
     if !is_serializable {
         member.catch_up().await?;
     }
+    let mut operations = txn.success.iter().chain(&txn.failure);
+    let is_few = operations.all(|it| matches!(it, api::Operation::Range(it) if is_page(it)));
+    let sizes = if is_few { PAGE } else { LIST };
     let run = move |view: &View, max_bytes| view.txn_up_to(&txn, max, max_bytes);
-    let (revision, answer) = read_in_budget(member, account, Size::Small, run).await?;
+    let (revision, answer) = read_in_budget(member, account, sizes, run).await?;
     let answer = answer.map_err(errors::from_store)?;
     member.activity().count(&answer);
     Ok((revision, answer))
@@ -236,9 +243,8 @@ fn answered<T>(result: io::Result<Result<T, api::Error>>) -> Result<T, Status> {
     result.map_err(errors::from_store)
 }
 
-/// Whether an answer with these keys needs no reservation.
-pub(super) fn is_small(kvs: &[api::KeyValue]) -> bool {
-    kvs.iter().map(api::KeyValue::answer_size).sum::<usize>() <= Size::Small.max_bytes()
+fn is_page(range: &api::Range) -> bool {
+    range.keys.end.is_empty() || (1..=PAGE_KEYS).contains(&range.limit)
 }
 
 /// Reads a range, unless its keys and values take more than `max_bytes`.
@@ -248,27 +254,24 @@ async fn read_range(
     range: api::Range,
     max_bytes: usize,
 ) -> Result<(i64, api::Found), Status> {
-    let mut size = Size::Small;
-    // A single small key is not worth a thread switch.
-    if range.keys.end.is_empty()
-        && let view = member.local_view()?
-        && !view.may_block()
-    {
-        match view.range_within(&range, size.max_bytes()) {
-            Ok(Err(api::Error::AnswerTooLarge)) => size = Size::Medium,
-            found => return Ok((view.revision(), answered(found)?)),
+    let mut sizes = if is_page(&range) { PAGE } else { LIST };
+    if range.keys.end.is_empty() {
+        // A single key is no larger than a request, and reserves nothing.
+        let view = member.local_view()?;
+        if view.may_block() {
+            return read(view, move |view| view.range(&range)).await;
         }
+        return Ok((view.revision(), answered(view.range(&range))?));
     }
-    if size == Size::Medium {
-        account.reserve(size).await;
-    } else if !range.keys.end.is_empty() && range.limit != 1 && account.try_reserve_medium() {
+    if range.limit != 1 && account.try_reserve(sizes[1]) {
         // A list is often large, and should not be read twice.
-        size = Size::Medium;
+        sizes = &sizes[1..];
     }
     let run = move |view: &View, bytes| view.range_within(&range, max_bytes.min(bytes));
-    match read_in_budget(member, account, size, run).await? {
+    match read_in_budget(member, account, sizes, run).await? {
         (revision, Ok(found)) => {
-            if is_small(&found.kvs) {
+            let bytes: usize = found.kvs.iter().map(api::KeyValue::answer_size).sum();
+            if bytes <= Size::Small.max_bytes() {
                 // Without a reservation, the answer goes straight to the connection.
                 account.reserve(Size::Small).await;
             }
@@ -286,19 +289,19 @@ async fn read_range(
     }
 }
 
-/// Calls `build` with a view and a limit in bytes, beginning with that of the reserved `size`. While
-/// the answer is too large, waits for more memory and tries again. Returns the last revision and
+/// Calls `build` with a view and the limit in bytes of the first of `sizes`, which is reserved. While
+/// the answer is too large, waits for the next size and tries again. Returns the last revision and
 /// result.
 async fn read_in_budget<T: Send + 'static>(
     member: &Member,
     account: &Account,
-    mut size: Size,
+    mut sizes: &[Size],
     build: impl Fn(&View, usize) -> io::Result<Result<T, api::Error>> + Send + Sync + 'static,
 ) -> Result<(i64, Result<T, api::Error>), Status> {
     let build = Arc::new(build);
     loop {
         // Take the view after the wait, because it keeps the store from reusing space.
-        let view = member.local_view()?;
+        let (view, size) = (member.local_view()?, sizes[0]);
         if size != Size::Small {
             member.recheck_auth()?;
         }
@@ -307,11 +310,11 @@ async fn read_in_budget<T: Send + 'static>(
             let _held = held;
             build(view, size.max_bytes()).map(Ok)
         });
-        match (attempt.await?, size.next()) {
-            ((_, Err(api::Error::AnswerTooLarge)), Some(next)) => size = next,
+        sizes = &sizes[1..];
+        match (attempt.await?, sizes.first()) {
+            ((_, Err(api::Error::AnswerTooLarge)), Some(next)) => account.reserve(*next).await,
             (result, _) => return Ok(result),
         }
-        account.reserve(size).await;
     }
 }
 

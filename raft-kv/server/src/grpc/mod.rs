@@ -8,6 +8,7 @@ pub mod auth;
 pub mod cluster;
 pub mod convert;
 pub mod election;
+pub(crate) mod framing;
 mod gate;
 mod health;
 pub mod kv;

@@ -1,11 +1,13 @@
 //! The call `KV/RangeStream` of etcd 3.7: a range of any size, in many messages.
 //!
 //! All messages show the same revision. Each is read from a new view, so a slow client holds neither
-//! a thread nor old data. As in etcd, a compaction beyond that revision ends the call.
+//! a thread nor old data, and only a few small messages.
+//! As in etcd, a compaction beyond that revision ends the call.
 
 use std::pin::Pin;
 
 use axum::body::Body;
+use raft_kv_store::View;
 use raft_kv_store::api::{self, Found, Range, SortBy};
 use tokio::sync::mpsc;
 use tokio_stream::wrappers::ReceiverStream;
@@ -14,11 +16,11 @@ use tonic::server::{Grpc, ServerStreamingService};
 use tonic::{Request, Response, Status};
 use tonic_prost::ProstCodec;
 
-use super::answers::Account;
-use super::auth::{Auth, BoxStream};
+use super::auth::Auth;
+use super::framing::BoxStream;
 use super::{convert, kv};
 use crate::errors;
-use crate::limits::{RANGE_STREAM_CHUNK, SMALL_ANSWER};
+use crate::limits::RANGE_STREAM_CHUNK;
 use crate::member::Member;
 use crate::proto::etcdserverpb::{RangeRequest, RangeResponse, RangeStreamResponse};
 
@@ -73,7 +75,6 @@ async fn open(
     request: Request<RangeRequest>,
 ) -> Result<ReceiverStream<Result<RangeStreamResponse, Status>>, Status> {
     let member = member.for_request(&request);
-    let account = Account::of(&request);
     let is_serializable = request.get_ref().serializable;
     let mut range = convert::range(request.into_inner())?;
     if range.keys.key.is_empty() {
@@ -101,14 +102,7 @@ async fn open(
         let _ = answers.try_send(Ok(message(convert::found(member.header(revision), found))));
         return Ok(ReceiverStream::new(stream));
     }
-    let (mut revision, mut first) = read_page(&member, &range, SMALL_ANSWER).await?;
-    // A small page has reached the end of the range, or its limit.
-    if !kv::is_small(&first.0) && !account.try_reserve_stream() {
-        // A call holds nothing while it waits.
-        drop(first);
-        account.reserve_stream().await;
-        (revision, first) = read_page(&member, &range, RANGE_STREAM_CHUNK).await?;
-    }
+    let (revision, first) = read_page(&member, &range).await?;
     if range.revision <= 0 {
         range.revision = revision;
     }
@@ -151,21 +145,15 @@ async fn send_chunks(
         });
         let sent = answers.send(Ok(chunk)).await;
         sent.map_err(|_| Status::cancelled("the client has left"))?;
-        (_, (kvs, more)) = read_page(member, &range, RANGE_STREAM_CHUNK).await?;
+        (_, (kvs, more)) = read_page(member, &range).await?;
     }
 }
 
 /// Reads the first keys of a range. Also returns the store's revision.
-async fn read_page(
-    member: &Member,
-    range: &Range,
-    max_bytes: usize,
-) -> Result<(i64, Page), Status> {
+async fn read_page(member: &Member, range: &Range) -> Result<(i64, Page), Status> {
     let range = range.clone();
-    kv::read(member.local_view()?, move |view| {
-        view.page(&range, max_bytes)
-    })
-    .await
+    let page = move |view: &View| view.page(&range, RANGE_STREAM_CHUNK);
+    kv::read(member.local_view()?, page).await
 }
 
 async fn count(member: &Member, mut range: Range) -> Result<Found, Status> {

@@ -263,6 +263,8 @@ where
     http.http1()
         .timer(TokioTimer::new())
         .header_read_timeout(limits.headers)
+        // Otherwise, `hyper` copies each answer to a buffer that never shrinks.
+        .writev(true)
         .max_buf_size(MAX_HTTP1_HEADERS);
     http.http2()
         .timer(TokioTimer::new())

@@ -6,9 +6,10 @@ use bytes::Bytes;
 use tonic::{Request, Response, Status, async_trait};
 
 use super::guard::{READ_AND_WRITE, may_queue};
-use super::stream::{BoxStream, while_permitted};
+use super::stream::while_permitted;
 use super::{Access, Caller, Credentials, Guard, Use, sent_by};
 use crate::errors;
+use crate::grpc::framing::{BoxStream, with_next_body};
 use crate::proto::v3electionpb::election_server::Election;
 use crate::proto::v3electionpb::{
     CampaignRequest, CampaignResponse, LeaderRequest, LeaderResponse, ProclaimRequest,
@@ -75,7 +76,8 @@ impl<S: Election> Election for Guard<S> {
             may_queue(&caller.under(access)?, &[Use::Read], &name)
         });
         let member = self.auth.member.clone();
-        Ok(answers.map(|answers| while_permitted(answers, member, condition)))
+        let answers = answers.map(|answers| while_permitted(answers, member, condition));
+        Ok(with_next_body(answers))
     }
 
     async fn resign(

@@ -7,9 +7,10 @@ use bytes::Bytes;
 use tokio_stream::Stream;
 use tonic::{Request, Response, Status, async_trait};
 
-use super::stream::{BoxStream, violated, while_permitted};
+use super::stream::{violated, while_permitted};
 use super::{Auth, Caller, Credentials, Use, sent_by};
 use crate::formats::CHECKED_SINCE_VERSION;
+use crate::grpc::framing::BoxStream;
 use crate::grpc::kv::is_serializable;
 use crate::proto::etcdserverpb::alarm_request::AlarmAction;
 use crate::proto::etcdserverpb::cluster_server::Cluster;

@@ -30,7 +30,6 @@ pub use credentials::CertificateName;
 use credentials::Credentials;
 pub use guard::Guard;
 pub use service::AuthService;
-pub(super) use stream::BoxStream;
 
 use crate::errors;
 use crate::member::Member;

@@ -12,10 +12,8 @@ use tokio_stream::Stream;
 use tonic::Status;
 
 use super::Access;
+use crate::grpc::framing::BoxStream;
 use crate::member::Member;
-
-/// The answers to a request.
-pub(in crate::grpc) type BoxStream<T> = Pin<Box<dyn Stream<Item = Result<T, Status>> + Send>>;
 
 /// Returns an error if a call must end under these users and roles.
 pub(super) type Condition = Arc<dyn Fn(Arc<Access>) -> Result<(), Status> + Send + Sync>;

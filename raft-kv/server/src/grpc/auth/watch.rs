@@ -5,19 +5,15 @@
 
 use std::sync::Arc;
 
-use bytes::{BufMut, Bytes, BytesMut};
-use http_body_util::StreamBody;
-use hyper::body::Frame;
-use prost::Message;
 use tokio::sync::mpsc;
 use tokio_stream::StreamExt;
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Request, Response, Status, Streaming, async_trait};
-use tonic_prost::ProstDecoder;
 
-use super::stream::{BoxStream, while_permitted};
+use super::stream::while_permitted;
 use super::{Access, Auth, Credentials, Guard, Use};
 use crate::errors;
+use crate::grpc::framing::{self, BoxStream, with_next_body};
 use crate::proto::etcdserverpb::watch_request::RequestUnion;
 use crate::proto::etcdserverpb::watch_server::Watch;
 use crate::proto::etcdserverpb::{WatchCreateRequest, WatchRequest, WatchResponse};
@@ -57,15 +53,13 @@ impl<S: Watch> Watch for Guard<S> {
             let gate = gate.clone();
             async move { gate.pass(request?).await }
         });
-        // The service expects the requests in wire format.
-        let allowed = allowed.filter_map(Result::transpose);
-        let allowed = StreamBody::new(allowed.map(|request| request.map(|it| frame(&it))));
-        let allowed = Streaming::new_request(ProstDecoder::default(), allowed, None, None);
+        let allowed = framing::requests(allowed.filter_map(Result::transpose));
         let request = Request::from_parts(metadata, extensions, allowed);
         let answers = self.service.watch(request).await?;
         let refusals = ReceiverStream::new(refusals).map(Ok);
         let member = self.auth.member.clone();
-        Ok(answers.map(|answers| while_permitted(answers.merge(refusals), member, condition)))
+        let answers = answers.map(|it| while_permitted(it.merge(refusals), member, condition));
+        Ok(with_next_body(answers))
     }
 }
 
@@ -117,16 +111,4 @@ impl Gate {
         let caller = self.auth.known_caller(&self.credentials)?;
         caller.may(Use::Read, key, &create.range_end)
     }
-}
-
-/// Encodes a length-prefixed gRPC message.
-fn frame(request: &WatchRequest) -> Frame<Bytes> {
-    let message = request.encode_to_vec();
-    let mut frame = BytesMut::with_capacity(message.len() + 5);
-    // 0 means that the message is not compressed.
-    frame.put_u8(0);
-    // The message arrived in a frame of the same format, so its length fits in a `u32`.
-    frame.put_u32(u32::try_from(message.len()).unwrap_or(u32::MAX));
-    frame.extend_from_slice(&message);
-    Frame::data(frame.freeze())
 }

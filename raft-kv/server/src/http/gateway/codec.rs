@@ -1,14 +1,19 @@
 //! Converts messages between JSON, memory and gRPC, using their descriptors.
 
+use std::pin::Pin;
+use std::task::{Context, Poll, ready};
+
+use axum::body::{Body, HttpBody};
+use axum::http::HeaderMap;
 use bytes::{Buf, Bytes};
-use prost::Message;
+use hyper::body::Frame;
 use prost::encoding::{DecodeContext, decode_key, skip_field};
 use prost_reflect::{
     DeserializeOptions, DynamicMessage, Kind, MessageDescriptor, SerializeOptions,
 };
 use tokio::sync::Semaphore;
-use tonic::Status;
-use tonic::codec::{Codec, DecodeBuf, Decoder, EncodeBuf, Encoder};
+use tokio_stream::Stream;
+use tonic::{Code, Status};
 
 use crate::grpc::answers::Account;
 
@@ -19,44 +24,45 @@ const LARGE: usize = 32 << 10;
 /// Limits the concurrent conversions of large answers. Each needs a processor.
 static CONVERSIONS: Semaphore = Semaphore::const_new(4);
 
-/// The gRPC codec of any method. It leaves the answers encoded, for [`answer_to_json`].
-pub(super) struct Dynamic;
+/// The encoded messages in the body of a gRPC response from this process, whose frames hold whole
+/// messages. `tonic`'s decoder would copy them to a buffer, and keep that as long as the stream lives.
+pub(super) struct Answers {
+    pub(super) body: Body,
+    pub(super) unread: Bytes,
+}
 
-impl Codec for Dynamic {
-    type Encode = DynamicMessage;
-    type Decode = Bytes;
-    type Encoder = Writer;
-    type Decoder = Dynamic;
+impl Stream for Answers {
+    type Item = Result<Bytes, Status>;
 
-    fn encoder(&mut self) -> Writer {
-        Writer
-    }
-
-    fn decoder(&mut self) -> Dynamic {
-        Dynamic
+    fn poll_next(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Option<Self::Item>> {
+        while self.unread.is_empty() {
+            let frame = ready!(Pin::new(&mut self.body).poll_frame(context));
+            match frame
+                .transpose()
+                .map_err(|it| Status::from_error(it.into()))?
+                .map(Frame::into_data)
+            {
+                Some(Ok(data)) => self.unread = data,
+                Some(Err(frame)) => frame.trailers_ref().map_or(Ok(()), check_status)?,
+                None => return Poll::Ready(None),
+            }
+        }
+        let mut frame = std::mem::take(&mut self.unread);
+        let length = frame.try_get_u8().and_then(|_| frame.try_get_u32());
+        let length = length.ok().filter(|it| *it as usize <= frame.len());
+        let length = length.ok_or_else(|| Status::internal("an answer is incomplete"))? as usize;
+        // Unlike a split, an empty slice does not keep the frame alive.
+        self.unread = frame.slice(length..);
+        Poll::Ready(Some(Ok(frame.slice(..length))))
     }
 }
 
-/// Encodes requests.
-pub(super) struct Writer;
-
-impl Encoder for Writer {
-    type Item = DynamicMessage;
-    type Error = Status;
-
-    fn encode(&mut self, message: DynamicMessage, to: &mut EncodeBuf<'_>) -> Result<(), Status> {
-        let encoded = message.encode(to);
-        encoded.map_err(|error| Status::internal(error.to_string()))
-    }
-}
-
-impl Decoder for Dynamic {
-    type Item = Bytes;
-    type Error = Status;
-
-    fn decode(&mut self, from: &mut DecodeBuf<'_>) -> Result<Option<Bytes>, Status> {
-        Ok(Some(from.copy_to_bytes(from.remaining())))
-    }
+/// Returns the failure that the headers or trailers of a gRPC response report, if any.
+pub(super) fn check_status(headers: &HeaderMap) -> Result<(), Status> {
+    let status = Status::from_header_map(headers);
+    status
+        .filter(|it| it.code() != Code::Ok)
+        .map_or(Ok(()), Err)
 }
 
 /// Converts an encoded message of the type `descriptor` to JSON.

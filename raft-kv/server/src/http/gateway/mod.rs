@@ -14,19 +14,17 @@ use std::sync::Arc;
 use axum::body::{Body, Bytes};
 use axum::http::header::{AUTHORIZATION, CONTENT_TYPE};
 use axum::http::request::Parts;
-use axum::http::uri::PathAndQuery;
 use axum::http::{HeaderMap, HeaderName, Request, Response, StatusCode};
 use prost_reflect::{DynamicMessage, MessageDescriptor, MethodDescriptor};
 use serde_json::json;
 use tokio_stream::{Stream, StreamExt, once};
-use tonic::client::Grpc;
-use tonic::metadata::MetadataMap;
-use tonic::{Code, Status, Streaming};
+use tonic::{Code, Status};
 
 use crate::grpc::answers::Account;
+use crate::grpc::framing::frame;
 use crate::grpc::middleware::GrpcMiddleware;
 use crate::proto::descriptors;
-use codec::{Dynamic, answer_to_json};
+use codec::{Answers, answer_to_json, check_status};
 use paths::PATHS;
 use requests::{only_request, requests};
 
@@ -93,10 +91,10 @@ impl Gateway {
                 Body::from_stream(lines(method.output(), answers)),
             ));
         }
-        let answer = answers.message().await?;
+        let answer = answers.try_next().await?;
         let answer = answer.ok_or_else(|| Status::internal("the method gave no answer"))?;
         // The status arrives in the trailers, after the message, and may still report a failure.
-        answers.trailers().await?;
+        answers.try_next().await?;
         drop(answers);
         let json = answer_to_json(method.output(), answer, head.extensions.get().cloned()).await?;
         Ok(json_response(StatusCode::OK, json.into()))
@@ -107,25 +105,25 @@ impl Gateway {
         method: &MethodDescriptor,
         head: &Parts,
         requests: impl Stream<Item = DynamicMessage> + Send + 'static,
-    ) -> Result<Streaming<Bytes>, Status> {
+    ) -> Result<Answers, Status> {
         let path = format!("/{}/{}", method.parent_service().full_name(), method.name());
-        let path =
-            PathAndQuery::try_from(path).map_err(|error| Status::internal(error.to_string()))?;
+        let body = Body::from_stream(requests.map(|it| Ok::<_, Infallible>(frame(&it))));
+        let request = Request::post(path).body(body);
+        let mut request = request.map_err(|error| Status::internal(error.to_string()))?;
         // Only the account is passed on. So, as in etcd, a certificate is not a user here.
-        let mut request = tonic::Request::new(requests);
         if let Some(account) = head.extensions.get::<Account>() {
             request.extensions_mut().insert(account.clone());
         }
-        *request.metadata_mut() = metadata(&head.headers);
-        // The answers come from this process, so their size needs no limit.
-        let mut client = Grpc::new(self.calls.clone()).max_decoding_message_size(usize::MAX);
-        let answers = client.streaming(request, path, Dynamic);
-        Ok(answers.await?.into_inner())
+        *request.headers_mut() = metadata(&head.headers);
+        let response = self.calls.answer(request).await;
+        check_status(response.headers())?;
+        let (body, unread) = (response.into_body(), Bytes::new());
+        Ok(Answers { body, unread })
     }
 }
 
 /// The gRPC metadata that these headers stand for: the token, and each `Grpc-Metadata-KEY`.
-fn metadata(headers: &HeaderMap) -> MetadataMap {
+fn metadata(headers: &HeaderMap) -> HeaderMap {
     let mut metadata = HeaderMap::new();
     if let Some(token) = headers.get(AUTHORIZATION) {
         metadata.insert("token", token.clone());
@@ -139,13 +137,13 @@ fn metadata(headers: &HeaderMap) -> MetadataMap {
             metadata.insert(key, value.clone());
         }
     }
-    MetadataMap::from_headers(metadata)
+    metadata
 }
 
 /// Writes each response of a stream as one line.
 fn lines(
     descriptor: MessageDescriptor,
-    answers: Streaming<Bytes>,
+    answers: Answers,
 ) -> impl Stream<Item = Result<Bytes, Infallible>> + Send + 'static {
     let answers = answers.then(move |answer| {
         let descriptor = descriptor.clone();

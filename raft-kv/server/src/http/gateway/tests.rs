@@ -4,7 +4,7 @@ use std::time::Duration;
 use http_body_util::BodyExt;
 use tokio::sync::watch;
 use tokio::time::timeout;
-use tonic::Response as Answer;
+use tonic::{Response as Answer, Streaming};
 
 use super::*;
 use crate::metrics::Metrics;
