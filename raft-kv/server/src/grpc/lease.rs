@@ -14,6 +14,7 @@ use tokio_stream::StreamExt;
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Request, Response, Status, Streaming, async_trait};
 
+use super::framing::BoxStream;
 use crate::errors;
 use crate::limits::MAX_RENEWALS;
 use crate::member::Member;
@@ -40,7 +41,7 @@ impl LeaseService {
 
 #[async_trait]
 impl Lease for LeaseService {
-    type LeaseKeepAliveStream = KeepAlives;
+    type LeaseKeepAliveStream = BoxStream<LeaseKeepAliveResponse>;
 
     async fn lease_grant(
         &self,
@@ -117,36 +118,36 @@ impl Lease for LeaseService {
     }
 }
 
-/// The answers to the renewals of a stream.
-type KeepAlives = std::pin::Pin<
-    Box<dyn tokio_stream::Stream<Item = Result<LeaseKeepAliveResponse, Status>> + Send>,
->;
-
-/// Renews the leases that a client asks for, in order.
+/// Renews the leases that a client asks for, in order. An error in `requests` ends the answers.
 pub fn keep_alive(
     member: &Member,
     mut requests: impl tokio_stream::Stream<Item = Result<LeaseKeepAliveRequest, Status>>
     + Send
     + Unpin
     + 'static,
-) -> KeepAlives {
+) -> BoxStream<LeaseKeepAliveResponse> {
     let (answers, answered) = mpsc::channel(MAX_RENEWALS);
     let queues = member.lease_queues().clone();
     let origin = Arc::new(member.origin().clone());
     tokio::spawn(async move {
         // Ends when the client sends no more requests, or disconnects.
         while let Ok(answer) = answers.reserve().await
-            && let Some(Ok(request)) = requests.next().await
+            && let Some(request) = requests.next().await
         {
-            let pending = queues.renew(request.id, Arc::clone(&origin)).await;
-            answer.send((request.id, pending));
+            let id = match request {
+                Ok(request) => request.id,
+                Err(status) => return answer.send(Err(status)),
+            };
+            answer.send(Ok((id, queues.renew(id, Arc::clone(&origin)).await)));
         }
     });
     let member = member.clone();
-    let renewed = ReceiverStream::new(answered)
-        .then(|(id, pending)| async move { (id, pending.seconds().await) });
-    Box::pin(renewed.map(move |(id, ttl)| {
-        let ttl = ttl?.unwrap_or(0);
+    let renewed = ReceiverStream::new(answered).then(|renewal| async move {
+        let (id, pending) = renewal?;
+        Ok((id, pending.seconds().await?.unwrap_or(0)))
+    });
+    Box::pin(renewed.map(move |renewed: Result<_, Status>| {
+        let (id, ttl) = renewed?;
         let revision = member.local_view()?.revision();
         Ok(LeaseKeepAliveResponse {
             header: Some(member.header(revision)),

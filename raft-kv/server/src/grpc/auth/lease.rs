@@ -4,9 +4,11 @@
 //! that are attached to it.
 
 use raft_kv_store::api::LeaseId;
+use tokio_stream::StreamExt;
 use tonic::{Request, Response, Status, Streaming, async_trait};
 
 use super::{Caller, Credentials, Guard, Use, sent_by};
+use crate::grpc::framing;
 use crate::member::blocking;
 use crate::proto::etcdserverpb::lease_server::Lease;
 use crate::proto::etcdserverpb::{
@@ -62,16 +64,31 @@ impl<S: Lease> Lease for Guard<S> {
         self.service.lease_revoke(sent_by(&caller, request)).await
     }
 
-    /// Identifies the caller. The member checks each renewal.
+    /// As in etcd, each renewal is a use of the token. The member checks the permissions.
     async fn lease_keep_alive(
         &self,
         request: Request<Streaming<LeaseKeepAliveRequest>>,
     ) -> Result<Response<Self::LeaseKeepAliveStream>, Status> {
-        let caller = self.auth.recent_caller(&Credentials::of(&request)).await?;
+        let credentials = Credentials::of(&request);
+        let caller = self.auth.recent_caller(&credentials).await?;
         caller.must_be_known()?;
-        self.service
-            .lease_keep_alive(sent_by(&caller, request))
-            .await
+        let auth = self.auth.clone();
+        let check = move |renewal: Result<LeaseKeepAliveRequest, Status>| {
+            let caller = credentials.identify(&auth.member, auth.member.access());
+            let guard = Guard::new(auth.clone(), ());
+            async move {
+                let (caller, renewal) = (caller?, renewal?);
+                if caller.is_outdated {
+                    guard
+                        .may_use_leases(&caller, Use::Write, [renewal.id])
+                        .await?;
+                }
+                Ok(renewal)
+            }
+        };
+        let request = request.map(|renewals| framing::requests(renewals.then(check)));
+        let request = sent_by(&caller, request);
+        self.service.lease_keep_alive(request).await
     }
 
     async fn lease_time_to_live(
