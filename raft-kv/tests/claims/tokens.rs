@@ -1,12 +1,14 @@
 //! Simple tokens and JSON Web Tokens.
 
 use std::process::Command;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use harness::needs;
-use raft_kv_server::proto::etcdserverpb::AuthenticateRequest;
 use raft_kv_server::proto::etcdserverpb::auth_client::AuthClient;
 use raft_kv_server::proto::etcdserverpb::kv_client::KvClient;
+use raft_kv_server::proto::etcdserverpb::lease_client::LeaseClient;
+use raft_kv_server::proto::etcdserverpb::{AuthenticateRequest, LeaseKeepAliveRequest};
+use tokio_stream::wrappers::ReceiverStream;
 use tonic::Code;
 
 use crate::backups::etcd::Etcd;
@@ -62,11 +64,15 @@ async fn log_in(member: &Member) -> tonic::Result<String> {
         .token)
 }
 
-async fn write(member: &Member, token: &str) -> Code {
-    let mut request = tonic::Request::new(put("a", "b"));
+fn signed<T>(message: T, token: &str) -> tonic::Request<T> {
+    let mut request = tonic::Request::new(message);
+    let token = token.parse().unwrap();
+    request.metadata_mut().insert("token", token);
     request
-        .metadata_mut()
-        .insert("token", token.parse().unwrap());
+}
+
+async fn write(member: &Member, token: &str) -> Code {
+    let request = signed(put("a", "b"), token);
     let answer = KvClient::new(member.channel()).put(request).await;
     answer.map_or_else(|status| status.code(), |_| Code::Ok)
 }
@@ -143,6 +149,98 @@ async fn tokens_expire_as_the_options_say() {
 
     restart(&mut member, "--auth-token=").await;
     assert!(log_in(&member).await.is_err());
+}
+
+/// Sends renewals on one stream for four seconds, unless one is refused.
+async fn keep_renewing(member: &Member, token: &str) -> tonic::Result<()> {
+    let (renewals, requests) = tokio::sync::mpsc::channel(1);
+    let request = signed(ReceiverStream::new(requests), token);
+    let mut client = LeaseClient::new(member.channel());
+    let mut answers = client.lease_keep_alive(request).await.unwrap().into_inner();
+    let (began, mut pace) = (
+        Instant::now(),
+        tokio::time::interval(Duration::from_millis(100)),
+    );
+    while began.elapsed() < Duration::from_secs(4) {
+        pace.tick().await;
+        let _ = renewals.send(LeaseKeepAliveRequest { id: 1 }).await;
+        answers.message().await?.unwrap();
+    }
+    Ok(())
+}
+
+#[tokio::test]
+async fn each_renewal_on_a_stream_is_a_use_of_its_token() {
+    let Some(etcd) = Etcd::recent() else { return };
+    let renew_with = async |name, options| {
+        let mut member = etcd.sandbox.plain(name, options);
+        member.add_options("--bcrypt-cost 4");
+        member.start().await;
+        enable_users(&etcd, &member);
+        let token = log_in(&member).await.unwrap();
+        let renewed = keep_renewing(&member, &token).await;
+        (
+            renewed.map_err(|it| it.code()),
+            write(&member, &token).await,
+        )
+    };
+    let simple = renew_with("a", "--auth-token-ttl 2").await;
+    assert_eq!(simple, (Ok(()), Code::Ok));
+    let jwt = "--auth-token jwt,sign-method=HS256,priv-key=certs/ca.crt,ttl=2s";
+    let expired = Code::Unauthenticated;
+    assert_eq!(renew_with("b", jwt).await, (Err(expired), expired));
+}
+
+/// Restores the file `backup` as a cluster of its own, and logs in there.
+async fn copy(etcd: &Etcd, name: &str, options: &str) -> (Member, String) {
+    let mut copy = etcd.sandbox.plain(name, options);
+    let restore = format!("restore backup --data-dir {name}.etcd");
+    etcd.sandbox.run(&restore).unwrap();
+    copy.start().await;
+    let token = log_in(&copy).await.unwrap();
+    assert_eq!(write(&copy, &token).await, Code::Ok);
+    (copy, token)
+}
+
+#[tokio::test]
+async fn a_login_at_a_restored_copy_opens_neither_the_original_nor_another_copy() {
+    for options in ["", "--max-cluster-version 4", "--max-cluster-version 2"] {
+        let Some(etcd) = Etcd::recent() else { return };
+        let mut original = etcd.sandbox.plain("original", options);
+        original.start().await;
+        enable_users(&etcd, &original);
+        etcd.as_root(&original, "snapshot save backup");
+        let (first, _) = copy(&etcd, "first", options).await;
+        let (_, token) = copy(&etcd, "second", options).await;
+        for other in [&original, &first] {
+            assert_eq!(
+                write(other, &token).await,
+                Code::Unauthenticated,
+                "{options}"
+            );
+        }
+    }
+}
+
+#[tokio::test]
+async fn the_key_in_a_backup_of_an_older_release_is_retired_with_cluster_version_5() {
+    let Some(etcd) = Etcd::recent() else { return };
+    let mut member = etcd.sandbox.plain("a", "--max-cluster-version 4");
+    member.start().await;
+    enable_users(&etcd, &member);
+    let old = log_in(&member).await.unwrap();
+    assert_eq!(write(&member, &old).await, Code::Ok);
+
+    member.options = member.options.replace("--max-cluster-version 4", "");
+    restart(&mut member, "").await;
+    until("the end of the old key", async || {
+        (write(&member, &old).await == Code::Unauthenticated).then_some(())
+    })
+    .await;
+    let new = log_in(&member).await.unwrap();
+    restart(&mut member, "").await;
+    assert_eq!(write(&member, &new).await, Code::Ok);
+    assert_eq!(write(&member, &old).await, Code::Unauthenticated);
 }
 
 #[tokio::test]

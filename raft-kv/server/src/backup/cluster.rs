@@ -13,8 +13,9 @@ use raft_node::{Machine, Member};
 use sha2::{Digest, Sha256};
 
 use super::RestoreError;
-use crate::formats::MEMBERS_RECORD;
+use crate::formats::{AUTH_RECORD, MEMBERS_RECORD};
 use crate::member::watchdog::records::about_members;
+use crate::state::access::{self, Access};
 use crate::state::{Command, RecordUpdate, State};
 
 /// The members of a cluster that is restored on each of its hosts, and which of them this one is.
@@ -39,13 +40,13 @@ impl InitialCluster {
         })
     }
 
-    /// Derives the id of the cluster from all that its members must agree on. A host that was given
-    /// another backup or another list gets another id, so it is refused instead of diverging.
-    fn id(&self, state: &State) -> io::Result<u64> {
+    /// Hashes all that the members must agree on. A host that was given another backup or another
+    /// list gets another id, so it is refused instead of diverging.
+    fn hash(&self, state: &State) -> io::Result<[u8; 32]> {
         let mut hash = Hashing(Sha256::new());
         serde_json::to_writer(&mut hash, &(&self.token, &self.peers))?;
         state.image()?(&mut hash)?;
-        Ok(nonzero(&hash.0.finalize()))
+        Ok(hash.0.finalize().into())
     }
 }
 
@@ -57,6 +58,10 @@ impl InitialCluster {
 /// Fails if the directory cannot be written, or already has a member.
 pub fn create_member(mut state: State, directory: &Path) -> Result<(), RestoreError> {
     forget_cluster(&mut state);
+    let mut key = [0; 32];
+    let filled = getrandom::fill(&mut key).map_err(io::Error::other);
+    let replaced = filled.and_then(|()| replace_token_key(&mut state, key));
+    replaced.map_err(|error| RestoreError::Directory(directory.into(), error))?;
     let random = RandomState::new().hash_one(directory).max(1);
     let member = Member {
         // The member publishes its real address when it starts.
@@ -78,7 +83,16 @@ pub fn create_member_of(
     directory: &Path,
 ) -> Result<u64, RestoreError> {
     forget_cluster(&mut state);
-    let id = cluster.id(&state);
+    let id = cluster.hash(&state).and_then(|hash| {
+        // The id is public, so it must not reveal the key. Older programs restore another key, and
+        // so must get another id.
+        let has_key = replace_token_key(&mut state, hash)?;
+        Ok(nonzero(&if has_key {
+            Sha256::digest(hash).into()
+        } else {
+            hash
+        }))
+    });
     let id = id.map_err(|error| RestoreError::Directory(directory.into(), error))?;
     let member = |(node, address): (NodeId, &String)| {
         let member = Member {
@@ -100,6 +114,18 @@ fn forget_cluster(state: &mut State) {
         expected: Vec::new(),
         changes: outdated.map(|name| (name.to_owned(), None)).collect(),
     }));
+}
+
+/// Keeps the tokens of the new cluster apart from those of the old one. Returns whether there are any.
+fn replace_token_key(state: &mut State, key: [u8; 32]) -> io::Result<bool> {
+    let mut access = Access::clone(&state.access().get());
+    if access.enabled {
+        (access.key, access.private_key) = (key, None);
+        let record = access::encode(&access).map_err(super::unreadable)?;
+        let (expected, changes) = (Vec::new(), vec![(AUTH_RECORD.to_owned(), Some(record))]);
+        state.apply(Command::Extra(RecordUpdate { expected, changes }));
+    }
+    Ok(access.enabled)
 }
 
 /// Writes the files of `node`. The ids of `members` count from 1, and include `node`.
@@ -142,7 +168,7 @@ fn nonzero(hash: &[u8]) -> u64 {
 }
 
 /// Hashes the bytes that are written.
-struct Hashing(Sha256);
+pub(super) struct Hashing(pub(super) Sha256);
 
 impl Write for Hashing {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {

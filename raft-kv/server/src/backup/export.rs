@@ -41,6 +41,7 @@ pub(super) fn write_buckets(
     file.end_bucket(schema::META)?;
 
     write_leases(&mut file, &mut head)?;
+    super::hide_token_keys(&mut head)?;
     let access = access::decode(head.extras.get(AUTH_RECORD));
     write_access(&mut file, &access.map_err(super::unreadable)?)?;
     for (name, value) in head.extras {

@@ -25,6 +25,9 @@ const NEWEST_SCHEMA: u32 = 7;
 /// The highest revision that leaves the store room to count on.
 const MAX_REVISION: Revision = 1 << 62;
 
+/// The size of a record that leaves room for the keys that sign tokens, in bytes.
+const MAX_USERS: usize = MAX_RECORD - 256;
+
 /// The bytes of the snapshot.
 pub(super) struct Import<F> {
     database: Database<F>,
@@ -34,12 +37,8 @@ pub(super) struct Import<F> {
 }
 
 impl<F: Read + Seek> Import<F> {
-    /// Reads everything but the values. If etcd wrote the database and authentication is enabled,
-    /// `token_key` provides the key that signs tokens.
-    pub(super) fn new(
-        mut database: Database<F>,
-        token_key: impl FnOnce(&mut Database<F>) -> io::Result<[u8; 32]>,
-    ) -> io::Result<(Self, Origin)> {
+    /// Reads everything but the values.
+    pub(super) fn new(mut database: Database<F>) -> io::Result<(Self, Origin)> {
         if !database.has_bucket(schema::CHANGES) || !database.has_bucket(schema::META) {
             return Err(invalid("this is a bbolt database, but not one of etcd"));
         }
@@ -70,11 +69,7 @@ impl<F: Read + Seek> Import<F> {
         let is_ours =
             database.has_bucket(RECORDS_BUCKET) && !meta.contains_key(schema::APPLIED_INDEX);
         if !is_ours {
-            let mut access = read_access(&mut database)?;
-            if access.enabled {
-                access.key = token_key(&mut database)?;
-            }
-            replace_access(&mut head.extras, &access)?;
+            replace_access(&mut head.extras, &read_access(&mut database)?)?;
         }
         let mut converted = Vec::new();
         head.write(&mut converted)?;
@@ -200,9 +195,9 @@ fn replace_access(records: &mut Records, access: &Access) -> io::Result<()> {
     }
     if *access != Access::default() {
         let record = access::encode(access).map_err(unreadable)?;
-        if AUTH_RECORD.len() + record.len() > MAX_RECORD {
+        if record.len() > MAX_USERS {
             return Err(invalid(format!(
-                "the users and roles would take {} bytes, and the limit is {MAX_RECORD}. Delete \
+                "the users and roles would take {} bytes, and the limit is {MAX_USERS}. Delete \
                  some in etcd, and take a new snapshot",
                 record.len()
             )));

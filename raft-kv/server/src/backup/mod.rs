@@ -28,17 +28,19 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::Ordering;
 
 use raft_kv_store::History;
+use raft_kv_store::stream::{Head, write_edited};
 use raft_node::store::StoreError;
 use raft_node::{Image, Machine};
 use sha2::{Digest, Sha256};
 use tonic::Status;
 
 use self::bolt::Database;
+use self::cluster::Hashing;
 pub use self::cluster::{InitialCluster, create_member, create_member_of};
 use self::import::Import;
-use crate::formats::{ETCD_BACKUPS_SINCE_VERSION, RECORDS_BUCKET, SOURCE_HASH};
+use crate::formats::{AUTH_RECORD, ETCD_BACKUPS_SINCE_VERSION, SOURCE_HASH};
 use crate::state::State;
-use crate::state::access::hashes::Scheme;
+use crate::state::access::{self, hashes::Scheme};
 
 /// The length of the SHA-256, in bytes.
 const HASH: usize = 32;
@@ -155,7 +157,7 @@ pub fn write(image: Image, to: &mut (impl Write + Seek)) -> io::Result<()> {
 
 fn stream(image: Image, source_hash: Option<u32>, to: &mut dyn Write) -> io::Result<()> {
     let mut to = Counted { to, length: 0 };
-    image(&mut to)?;
+    write_edited(image, hide_token_keys, &mut to)?;
     let length = to.length;
     if let Some(hash) = source_hash {
         to.write_all(SOURCE_HASH.as_bytes())?;
@@ -164,6 +166,17 @@ fn stream(image: Image, source_hash: Option<u32>, to: &mut dyn Write) -> io::Res
     let zeros = (to.length + LENGTH).next_multiple_of(BLOCK) - LENGTH - to.length;
     io::copy(&mut io::repeat(0).take(zeros), &mut to)?;
     to.write_all(&length.to_le_bytes())
+}
+
+/// Removes what could sign tokens for the cluster. An older program goes on using the key that it
+/// restores, so that one is replaced by its hash, which nobody without the backup can guess.
+fn hide_token_keys(head: &mut Head) -> io::Result<()> {
+    if let Some(record) = head.extras.get_mut(AUTH_RECORD) {
+        let mut access = access::decode(Some(record)).map_err(unreadable)?;
+        (access.key, access.private_key) = (Sha256::digest(access.key).into(), None);
+        *record = access::encode(&access).map_err(unreadable)?;
+    }
+    Ok(())
 }
 
 /// Counts the bytes that are written.
@@ -203,7 +216,7 @@ pub fn save_state(state: &State, file: &mut File) -> io::Result<()> {
 
 fn append_hash(file: &mut File) -> io::Result<()> {
     let size = file.stream_position()?;
-    let hash = hash(Sha256::new(), file, size)?;
+    let hash = hash(file, size)?;
     file.write_all(&hash)?;
     file.sync_all()
 }
@@ -240,19 +253,7 @@ pub fn open_with(path: &Path, check: HashCheck) -> io::Result<(impl BufRead + us
     let is_database = begins_as_database(&file)?;
     let size = check_size_and_hash(&mut file, is_database, check)?;
     let (state, origin): (Box<dyn Read + Send + Sync>, _) = if is_database {
-        // All hosts must derive the same key, and only those who have the file may be able to. The
-        // prefix keeps the key apart from the file's checksum, which is no secret.
-        let mut copy = file.try_clone()?;
-        let is_snapshot = file.metadata()?.len() > size;
-        let token_key = |database: &mut Database<File>| {
-            let prefix = Sha256::new_with_prefix("token key");
-            if is_snapshot {
-                hash(prefix, &mut copy, size)
-            } else {
-                hash_contents(prefix, database)
-            }
-        };
-        let (import, origin) = Import::new(Database::open(file, size)?, token_key)?;
+        let (import, origin) = Import::new(Database::open(file, size)?)?;
         (Box::new(import), origin)
     } else {
         let length = state_length(&mut file, size)?;
@@ -310,7 +311,7 @@ fn check_size_and_hash(file: &mut File, is_database: bool, check: HashCheck) -> 
     let size = total.checked_sub(HASH as u64);
     match (size.filter(|size| size % BLOCK == 0 && *size > 0), check) {
         (Some(size), HashCheck::Required) => {
-            let (hash, mut expected) = (hash(Sha256::new(), file, size)?, [0; HASH]);
+            let (hash, mut expected) = (hash(file, size)?, [0; HASH]);
             file.read_exact(&mut expected)?;
             if hash != expected {
                 return Err(invalid("the file is damaged: its SHA-256 does not match"));
@@ -341,32 +342,15 @@ pub fn users_locked_out(state: &State) -> Vec<String> {
     state.access().get().users_with(Scheme::Unsupported)
 }
 
-/// Adds the first `size` bytes to `hash`, and leaves the file positioned after these bytes.
-fn hash(mut hash: Sha256, file: &mut File, size: u64) -> io::Result<[u8; HASH]> {
+/// Hashes the first `size` bytes, and leaves the file positioned after them.
+fn hash(file: &mut File, size: u64) -> io::Result<[u8; HASH]> {
     file.rewind()?;
-    let mut reader = BufReader::with_capacity(1 << 20, file.take(size));
-    loop {
-        let piece = reader.fill_buf()?;
-        if piece.is_empty() {
-            break;
-        }
-        hash.update(piece);
-        let read = piece.len();
-        reader.consume(read);
-    }
-    Ok(hash.finalize().into())
-}
-
-/// Adds the users, records and changes to `hash`. The databases that `etcdutl` restores from one
-/// snapshot agree in these, but not always in the layout of their pages.
-fn hash_contents(mut hash: Sha256, database: &mut Database<File>) -> io::Result<[u8; HASH]> {
-    for bucket in [schema::USERS, RECORDS_BUCKET, schema::CHANGES] {
-        database.for_each(bucket, |_, value| {
-            hash.update(value);
-            Ok(())
-        })?;
-    }
-    Ok(hash.finalize().into())
+    let mut hash = Hashing(Sha256::new());
+    io::copy(
+        &mut BufReader::with_capacity(1 << 20, file.take(size)),
+        &mut hash,
+    )?;
+    Ok(hash.0.finalize().into())
 }
 
 fn invalid(why: impl Into<String>) -> io::Error {

@@ -44,6 +44,7 @@ fn random_state(seed: u64, commands: usize, max_value: usize) -> State {
     access.add_user("root", Some(ARGON2.into())).unwrap();
     access.grant_role("root", "root").unwrap();
     access.enable([7; 32]).unwrap();
+    access.private_key = Some([8; 32]);
     let changes = vec![
         (AUTH_RECORD.into(), access::encode(&access).ok()),
         ("own".into(), Some("record".into())),
@@ -70,7 +71,7 @@ fn backup(state: &State, cluster_version: u32) -> Vec<u8> {
 
 fn import(file: &[u8]) -> io::Result<(Vec<u8>, Origin)> {
     let database = Database::open(io::Cursor::new(file), file.len() as u64)?;
-    let (mut import, origin) = Import::new(database, |_| Ok([9; 32]))?;
+    let (mut import, origin) = Import::new(database)?;
     let mut snapshot = Vec::new();
     import.read_to_end(&mut snapshot)?;
     Ok((snapshot, origin))
@@ -92,7 +93,7 @@ fn database(buckets: &[Bucket]) -> Vec<u8> {
 }
 
 #[test]
-fn a_backup_in_etcds_format_gives_back_every_byte_of_the_state() {
+fn a_backup_in_etcds_format_gives_back_every_byte_but_the_token_keys() {
     for seed in 0..20 {
         let mut state = random_state(seed, 10 * usize::try_from(seed).unwrap(), 9000);
         if seed % 4 == 1 {
@@ -101,10 +102,16 @@ fn a_backup_in_etcds_format_gives_back_every_byte_of_the_state() {
         }
         let (imported, origin) = import(&backup(&state, 3)).unwrap();
         let restored = State::restore(&mut &imported[..]).unwrap();
+        let access = restored.access().get();
+        assert!(access.private_key.is_none() && ![[0; 32], [7; 32]].contains(&access.key));
+        let (stream, expected) = (backup(&state, 2), Vec::new());
+        let changes = vec![(AUTH_RECORD.into(), access::encode(&access).ok())];
+        state.apply(Command::Extra(RecordUpdate { expected, changes }));
+        state.end_batch().unwrap();
         assert!(snapshot(&restored) == snapshot(&state), "seed {seed}");
         assert_eq!(origin, Origin::RaftKv);
         assert_eq!(users_locked_out_of_etcd(&restored), ["root"]);
-        assert!(backup(&state, 2).starts_with(&snapshot(&state)));
+        assert!(stream.starts_with(&snapshot(&state)));
     }
 }
 
@@ -195,7 +202,7 @@ fn what_etcd_has_changed_takes_precedence_over_the_records_that_it_has_kept() {
     assert_eq!(users_locked_out(&state), ["odd"]);
     assert_eq!(users_locked_out_of_etcd(&state), ["back"]);
     let access = state.access().get();
-    assert_eq!((access.enabled, access.key), (true, [9; 32]));
+    assert!(access.enabled && access::token::key(&access, 1).is_none());
     let grants = access.grants("back");
     assert!(grants.cover(Use::Read, b"k", b"m") && grants.cover(Use::Write, b"k", b"m"));
     assert!(!grants.cover(Use::Read, b"a", b""));

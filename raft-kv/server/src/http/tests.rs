@@ -365,6 +365,7 @@ async fn the_name_in_a_certificate_is_a_user_except_through_a_gateway() {
     };
     access.grant("app", permission).unwrap();
     access.enable([1; 32]).unwrap();
+    access.private_key = Some(access.key);
     let update = served
         .member
         .update(AUTH_RECORD, |_| encode(&access).map(Some));
@@ -407,7 +408,7 @@ async fn the_name_in_a_certificate_is_a_user_except_through_a_gateway() {
     let (_, text) = served.ask(post(), r#"{"key": "YQ=="}"#).await;
     assert!(text.contains("user name is empty"), "{text}");
     let token =
-        crate::state::access::token::sign(&access, "app", access.user("app").unwrap(), u64::MAX);
+        crate::state::access::token::sign(access.key, "app", access.user("app").unwrap(), u64::MAX);
     let signed = post().header("Grpc-Metadata-Token", token);
     assert_eq!(served.ask(signed, r#"{"key": "YQ=="}"#).await.0, 200);
     served.member.node().stop().await;

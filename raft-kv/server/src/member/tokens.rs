@@ -9,9 +9,9 @@ use std::time::{Duration, UNIX_EPOCH};
 
 use tonic::Status;
 
-use crate::limit_log;
 use crate::limits::TOKEN_MEMORY;
 use crate::state::access::{Access, Caller, Login, invalid_token, token};
+use crate::{errors, limit_log};
 
 /// What a token says about its bearer.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -70,12 +70,14 @@ impl Tokens {
     pub(crate) fn issue(
         &self,
         access: &Access,
+        cluster_version: u32,
         name: String,
         now: Duration,
     ) -> Result<String, Status> {
         let expiry = self.expiry(now);
         let Some(signer) = self.signer.get() else {
-            return Ok(token::sign(access, &name, access.user(&name)?, expiry));
+            let key = token::key(access, cluster_version).ok_or_else(errors::auth_changed)?;
+            return Ok(token::sign(key, &name, access.user(&name)?, expiry));
         };
         signer
             .sign(&Claims::new(name, access.revision, expiry))
@@ -90,6 +92,7 @@ impl Tokens {
     pub(crate) fn identify(
         &self,
         access: Arc<Access>,
+        cluster_version: u32,
         token: &str,
         now: Duration,
     ) -> Result<Caller, Status> {
@@ -97,7 +100,10 @@ impl Tokens {
             return Caller::with(access, None);
         }
         let token = token.strip_prefix("Bearer ").unwrap_or(token);
-        let claims = self.claims(&access, token, now).ok_or_else(invalid_token)?;
+        let key = self.signer.get().map(|_| access.key);
+        let key = key.or_else(|| token::key(&access, cluster_version));
+        let claims = key.and_then(|key| self.claims(&access, key, token, now));
+        let claims = claims.ok_or_else(invalid_token)?;
         if self.signer.get().is_some() {
             return Caller::with_revision(access, claims.user, claims.revision);
         }
@@ -112,7 +118,7 @@ impl Tokens {
             .saturating_add((end.subsec_nanos() > 0).into())
     }
 
-    fn claims(&self, access: &Access, token: &str, now: Duration) -> Option<Claims> {
+    fn claims(&self, access: &Access, key: [u8; 32], token: &str, now: Duration) -> Option<Claims> {
         let renew = |claims: &mut Claims| {
             let is_alive = now.as_secs() < claims.expiry;
             if is_alive && self.signer.get().is_none() {
@@ -120,20 +126,19 @@ impl Tokens {
             }
             is_alive.then(|| claims.clone())
         };
-        if let Some((key, claims)) = self.cache().tokens.get_mut(token)
-            && *key == access.key
+        if let Some((known, claims)) = self.cache().tokens.get_mut(token)
+            && *known == key
         {
             return renew(claims);
         }
         let claims = renew(&mut match self.signer.get() {
             Some(signer) => signer.verify(token)?,
             None => {
-                let (login, expiry) = token::verify(access, token)?;
+                let (login, expiry) = token::verify(access, key, token)?;
                 Claims::new(login.name, login.since, expiry)
             }
         })?;
-        self.cache()
-            .insert(token, (access.key, claims.clone()), now);
+        self.cache().insert(token, (key, claims.clone()), now);
         Some(claims)
     }
 
@@ -142,7 +147,7 @@ impl Tokens {
     }
 }
 
-/// The [`Access::key`] under which a token was verified, and its claims.
+/// The key under which a token was verified, and its claims.
 type Verified = ([u8; 32], Claims);
 
 #[derive(Default)]
@@ -189,20 +194,23 @@ mod tests {
 
     fn setup(lifetime: u64) -> (Tokens, Arc<Access>) {
         let mut access = Access::locked();
+        access.key = [7; 32];
         access.add_user("a", Some("hash".into())).unwrap();
         (Tokens::new(Duration::from_secs(lifetime)), Arc::new(access))
     }
 
     fn accepts(tokens: &Tokens, access: &Arc<Access>, token: &str, second: u64) -> bool {
         tokens
-            .identify(Arc::clone(access), token, Duration::from_secs(second))
+            .identify(Arc::clone(access), 4, token, Duration::from_secs(second))
             .is_ok()
     }
 
     #[test]
     fn a_simple_token_lives_on_where_it_is_used() {
         let (tokens, access) = setup(10);
-        let token = tokens.issue(&access, "a".into(), Duration::ZERO).unwrap();
+        let token = tokens
+            .issue(&access, 4, "a".into(), Duration::ZERO)
+            .unwrap();
         let seen = [9, 18, 27, 37, 38].map(|second| accepts(&tokens, &access, &token, second));
         assert_eq!(seen, [true, true, true, false, false]);
         let elsewhere = [9, 10].map(|second| accepts(&setup(10).0, &access, &token, second));
@@ -212,7 +220,9 @@ mod tests {
     #[test]
     fn a_remembered_token_ends_with_its_password_or_its_key() {
         let (tokens, access) = setup(10);
-        let token = tokens.issue(&access, "a".into(), Duration::ZERO).unwrap();
+        let token = tokens
+            .issue(&access, 4, "a".into(), Duration::ZERO)
+            .unwrap();
         assert!(accepts(&tokens, &access, &token, 1));
         let mut changed = [(); 2].map(|()| Access::clone(&access));
         changed[0].set_password("a", "new".into()).unwrap();
@@ -227,7 +237,7 @@ mod tests {
         let (tokens, access) = setup(500);
         let issue = |second| {
             tokens
-                .issue(&access, "a".into(), Duration::from_secs(second))
+                .issue(&access, 4, "a".into(), Duration::from_secs(second))
                 .unwrap()
         };
         let busy = issue(0);

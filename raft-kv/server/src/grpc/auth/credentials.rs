@@ -65,7 +65,8 @@ impl Credentials {
             Credentials::None => Caller::with(access, None),
             Credentials::Token(token) => {
                 let token = token.to_str().unwrap_or_default();
-                member.tokens().identify(access, token, tokens::now())
+                let (version, now) = (member.cluster_version(), tokens::now());
+                member.tokens().identify(access, version, token, now)
             }
             Credentials::Certificate(name) => Caller::with_name(access, name.as_str()),
         }

@@ -23,7 +23,7 @@ use crate::proto::etcdserverpb::{
     AuthUserRevokeRoleResponse, AuthenticateRequest, AuthenticateResponse, ResponseHeader,
 };
 use crate::state::access::hashes::UNUSABLE;
-use crate::state::access::{Access, Caller, Permission, decode, encode};
+use crate::state::access::{Access, Caller, Permission, decode, encode, token};
 
 /// The `Auth` service.
 #[derive(Clone)]
@@ -87,15 +87,20 @@ impl AuthService {
     }
 }
 
+fn random_key() -> Result<[u8; 32], Status> {
+    let mut key = [0; 32];
+    getrandom::fill(&mut key)
+        .map_err(|error| Status::internal(format!("cannot create a random key: {error}")))?;
+    Ok(key)
+}
+
 #[async_trait]
 impl auth_server::Auth for AuthService {
     async fn auth_enable(
         &self,
         request: Request<AuthEnableRequest>,
     ) -> Result<Response<AuthEnableResponse>, Status> {
-        let mut key = [0; 32];
-        getrandom::fill(&mut key)
-            .map_err(|error| Status::internal(format!("cannot create a random key: {error}")))?;
+        let key = random_key()?;
         let credentials = Credentials::of(&request);
         let change = self.change(&credentials, |access| access.enable(key));
         let header = change.await?;
@@ -151,7 +156,18 @@ impl auth_server::Auth for AuthService {
             return Err(Status::invalid_argument(text));
         };
         // If the password has changed in the meantime, this token will be rejected.
-        let token = blocking(move || member.tokens().issue(&access, name, tokens::now())).await??;
+        let (mut access, version) = (access, member.cluster_version());
+        if token::key(&access, version).is_none() && member.tokens().signer.get().is_none() {
+            let create = member.update(AUTH_RECORD, |record| {
+                let mut latest = decode(record)?;
+                let key = *latest.private_key.get_or_insert(random_key()?);
+                Arc::make_mut(&mut access).private_key = Some(key);
+                encode(&latest).map(Some)
+            });
+            create.await?;
+        }
+        let issue = move || member.tokens().issue(&access, version, name, tokens::now());
+        let token = blocking(issue).await??;
         Ok(Response::new(AuthenticateResponse {
             header: self.header(),
             token,

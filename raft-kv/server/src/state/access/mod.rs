@@ -31,8 +31,11 @@ pub(crate) struct Access {
     pub(crate) enabled: bool,
     /// Counts the changes. As in etcd, enabling authentication is not counted.
     pub(crate) revision: u64,
-    /// The key that signs the tokens. Enabling authentication creates a new key.
+    /// Enabling authentication creates a new key. It signs tokens until [`token::key`] retires it.
     pub(crate) key: [u8; 32],
+    /// Signs tokens from then on. The first login creates it, and no backup has it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) private_key: Option<[u8; 32]>,
     users: BTreeMap<String, User>,
     /// The permissions of each role, ordered by range.
     roles: BTreeMap<String, Vec<Permission>>,
@@ -77,6 +80,7 @@ impl Default for Access {
             enabled: false,
             revision: 1,
             key: [0; 32],
+            private_key: None,
             users: BTreeMap::new(),
             roles: BTreeMap::new(),
             role_grants: RoleGrants::default(),
@@ -105,7 +109,7 @@ impl Access {
             return Err(precondition("root user does not have root role"));
         }
         self.enabled = true;
-        self.key = key;
+        (self.key, self.private_key) = (key, None);
         // A member that lags behind still accepts the old tokens. Their writes must have no effect.
         for user in self.users.values_mut() {
             user.since = self.revision;

@@ -11,18 +11,29 @@ use sha2::Sha256;
 use super::caller::Login;
 use super::{Access, User};
 
+/// The first cluster version that signs with [`Access::private_key`]. Older programs neither know
+/// that key, nor keep the other one out of their backups.
+const PRIVATE_KEY_SINCE_VERSION: u32 = 5;
+
+/// The key that signs tokens, or `None` if the next login has to create one.
+pub(crate) fn key(access: &Access, cluster_version: u32) -> Option<[u8; 32]> {
+    // A snapshot of etcd has no key until a member is created from it.
+    let is_usable = cluster_version < PRIVATE_KEY_SINCE_VERSION && access.key != [0; 32];
+    access.private_key.or(is_usable.then_some(access.key))
+}
+
 /// A new token for a user who has just logged in. `expiry` is in seconds of Unix time.
-pub(crate) fn sign(access: &Access, name: &str, user: &User, expiry: u64) -> String {
+pub(crate) fn sign(key: [u8; 32], name: &str, user: &User, expiry: u64) -> String {
     let content = format!("{expiry}.{}.{}", user.since, hex::encode(name));
-    let signature = signature(access, &content).finalize().into_bytes();
+    let signature = signature(key, &content).finalize().into_bytes();
     format!("{content}.{}", hex::encode(signature))
 }
 
 /// Returns the user and the expiry, if the token is otherwise valid.
-pub(crate) fn verify(access: &Access, token: &str) -> Option<(Login, u64)> {
+pub(crate) fn verify(access: &Access, key: [u8; 32], token: &str) -> Option<(Login, u64)> {
     let (content, signed) = token.rsplit_once('.')?;
     // Compares in constant time.
-    signature(access, content)
+    signature(key, content)
         .verify_slice(&hex::decode(signed).ok()?)
         .ok()?;
     let mut parts = content.split('.');
@@ -33,11 +44,11 @@ pub(crate) fn verify(access: &Access, token: &str) -> Option<(Login, u64)> {
     (user.since == since).then_some((Login { name, since }, expiry))
 }
 
-fn signature(access: &Access, content: &str) -> Hmac<Sha256> {
+fn signature(key: [u8; 32], content: &str) -> Hmac<Sha256> {
     // Pad the key with zeros to SHA-256's block size, as HMAC itself would.
-    let mut key = [0; 64];
-    key[..access.key.len()].copy_from_slice(&access.key);
-    let mut mac = Hmac::<Sha256>::new(&key.into());
+    let mut padded = [0; 64];
+    padded[..key.len()].copy_from_slice(&key);
+    let mut mac = Hmac::<Sha256>::new(&padded.into());
     mac.update(content.as_bytes());
     mac
 }
@@ -51,7 +62,8 @@ mod tests {
         let mut access = Access::default();
         access.add_user("jürgen.1", Some("hash".into())).unwrap();
         access.add_user("other", Some("hash".into())).unwrap();
-        let sign = |access: &Access, name| sign(access, name, access.user(name).unwrap(), 7);
+        let sign = |access: &Access, name| sign(access.key, name, access.user(name).unwrap(), 7);
+        let verify = |access: &Access, token: &str| verify(access, access.key, token);
         let token = sign(&access, "jürgen.1");
         assert!(token.is_ascii());
         assert_eq!(verify(&access, &token).unwrap().0.name, "jürgen.1");
