@@ -6,9 +6,10 @@ use harness::SmallDisk;
 use raft_kv_server::proto::etcdserverpb::alarm_request::AlarmAction;
 use raft_kv_server::proto::etcdserverpb::kv_client::KvClient;
 use raft_kv_server::proto::etcdserverpb::maintenance_client::MaintenanceClient;
+use raft_kv_server::proto::etcdserverpb::request_op::Request;
 use raft_kv_server::proto::etcdserverpb::{
     AlarmMember, AlarmRequest, AlarmType, CompactionRequest, DefragmentRequest, DeleteRangeRequest,
-    RangeRequest, StatusRequest, StatusResponse,
+    RangeRequest, RequestOp, StatusRequest, StatusResponse, TxnRequest,
 };
 use tonic::Code;
 
@@ -76,9 +77,8 @@ pub(crate) async fn disarm(member: &Member) {
     }
 }
 
-/// Deletes the large keys, and follows etcd's recipe for `NOSPACE`.
-async fn shrink(members: &[Member]) {
-    let mut kv = KvClient::new(members[0].channel());
+async fn delete_and_compact(member: &Member) {
+    let mut kv = KvClient::new(member.channel());
     let delete = DeleteRangeRequest {
         key: "big/".into(),
         range_end: "big0".into(),
@@ -90,6 +90,11 @@ async fn shrink(members: &[Member]) {
         physical: false,
     };
     kv.compact(compact).await.unwrap();
+}
+
+/// Deletes the large keys, and follows etcd's recipe for `NOSPACE`.
+async fn shrink(members: &[Member]) {
+    delete_and_compact(&members[0]).await;
     for member in members {
         let mut client = MaintenanceClient::new(member.channel());
         client.defragment(DefragmentRequest {}).await.unwrap();
@@ -141,6 +146,46 @@ async fn the_quota_stops_puts_until_the_store_is_shrunk() {
         member.put("a", "c").await;
     }
     assert_eq!(alarms(a).await, []);
+}
+
+#[tokio::test]
+async fn the_size_in_use_is_what_a_defragmentation_leaves() {
+    async fn percent_in_use(member: &Member, wanted: std::ops::RangeInclusive<i64>) {
+        until(&format!("{wanted:?} % in use"), async || {
+            let status = status(member).await;
+            let percent = 100 * status.db_size_in_use / status.db_size;
+            wanted.contains(&percent).then_some(())
+        })
+        .await;
+    }
+    let sandbox = Sandbox::new();
+    let mut members = [sandbox.plain("a", "--snapshot-count 3")];
+    let [member] = &mut members;
+    member.start().await;
+    // The file has each key twice, and the quota counts it once.
+    for batch in 0..10 {
+        let key = |number| format!("{number:03}{batch}{:500}", "");
+        let request = |number| Some(Request::RequestPut(put(&key(number), "")));
+        let success = (0..128).map(request).map(|request| RequestOp { request });
+        let txn = TxnRequest {
+            success: success.collect(),
+            ..TxnRequest::default()
+        };
+        KvClient::new(member.channel()).txn(txn).await.unwrap();
+    }
+    fill(member, 8).await;
+    shrink(&members).await;
+    let [member] = &mut members;
+    percent_in_use(member, 85..=100).await;
+    let counted = member.metric("raft_kv_quota_used_bytes").await.unwrap();
+    assert!((640e3..720e3).contains(&counted), "{counted}");
+    member.stop().await;
+    member.start().await;
+    percent_in_use(member, 70..=100).await;
+
+    fill(member, 8).await;
+    delete_and_compact(member).await;
+    percent_in_use(member, 1..=40).await;
 }
 
 #[tokio::test]

@@ -14,7 +14,7 @@ use crate::backup;
 use crate::errors;
 use crate::formats::ETCD_BACKUPS_SINCE_VERSION;
 use crate::limits::MAX_SCANS;
-use crate::member::watchdog::{self, alarm, space};
+use crate::member::watchdog::{self, alarm, pages, space};
 use crate::member::{Member, blocking};
 use crate::proto::VERSION;
 use crate::proto::etcdserverpb as pb;
@@ -94,10 +94,11 @@ impl Maintenance for MaintenanceService {
         &self,
         _: Request<pb::StatusRequest>,
     ) -> Result<Response<pb::StatusResponse>, Status> {
+        let sizes = pages::sizes(&self.member).await;
         let status = self.member.node().status().await;
         let status = status.ok_or_else(errors::stopped)?;
         let view = self.view()?;
-        let (total, used) = space::sizes(&view).map_err(|error| errors::from_io(&error))?;
+        let [total, used, _] = sizes.map_err(|error| errors::from_io(&error))?;
         let no_leader = status
             .leader
             .is_none()

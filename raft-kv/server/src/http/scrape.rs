@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 
 use raft_node::Status;
 
-use crate::member::watchdog::{alarm, space};
+use crate::member::watchdog::{alarm, pages, space};
 use crate::member::{Member, blocking};
 use crate::metrics::{Scrape, catalog};
 use crate::proto::VERSION;
@@ -61,11 +61,12 @@ pub(super) async fn sample(scrape: &mut Scrape, member: &Member, directory: Opti
             failure_tolerance(&status) as i64,
         );
     }
-    if let Ok(view) = member.reader().view()
-        && let Ok((total, used)) = space::sizes(&view)
+    if let Ok([total, used, counted]) = pages::sizes(member).await
+        && let Ok(view) = member.reader().view()
     {
         scrape.set(catalog::DATABASE_SIZE, total);
         scrape.set(catalog::DATABASE_USED, used);
+        scrape.set(catalog::QUOTA_USED, counted);
         scrape.set(catalog::REVISION, view.revision());
         scrape.set(catalog::COMPACT_REVISION, view.compacted().unwrap_or(-1));
     }

@@ -123,9 +123,11 @@ catalog! {
     DATABASE_SIZE: gauge etcd_mvcc_db_total_size_in_bytes
         "The size of the database."
     DATABASE_USED: gauge etcd_mvcc_db_total_size_in_use_in_bytes
-        "The used size of the database."
+        "The size of the database's pages that are in use. A defragmentation frees the rest."
+    QUOTA_USED: gauge raft_kv_quota_used_bytes
+        "The size of the keys and values with their history, as the quota counts it."
     QUOTA: gauge etcd_server_quota_backend_bytes
-        "The used size of the database at which writes stop. Negative if there is no quota."
+        "The value of `raft_kv_quota_used_bytes` at which writes stop. Negative if there is no quota."
     DATA_BYTES: gauge raft_kv_data_bytes
         "The disk space that the files in the data directory take."
     LOG_BYTES: gauge raft_kv_log_bytes

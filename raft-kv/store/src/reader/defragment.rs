@@ -10,8 +10,11 @@ use std::sync::atomic::Ordering::SeqCst;
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 
+use redb::ReadableTableMetadata;
+
 use crate::locks::lock;
 use crate::reader::{Reader, Shared};
+use crate::storage::file::failed;
 
 /// How long to wait for cleaning that makes no progress, or for reads that began earlier.
 const TIMEOUT: Duration = Duration::from_secs(15);
@@ -25,6 +28,25 @@ const GRACE: Duration = Duration::from_millis(50);
 const POLL: Duration = Duration::from_millis(5);
 
 impl Reader {
+    /// The bytes in the pages that hold data, which is about what a defragmentation leaves. This
+    /// reads all of them.
+    pub fn pages_in_use(&self) -> io::Result<u64> {
+        let shared = self.shared()?;
+        // A defragmentation would fail if this took long.
+        let (_only_one, file) = (lock(&shared.defragmentation), shared.file());
+        let _pin = file.readers.add(file.bytes_cleaned.load(SeqCst));
+        let measure = || {
+            let (txn, mut bytes) = (file.begin_read()?, 0);
+            for table in txn.list_tables().map_err(failed)? {
+                let table = txn.open_untyped_table(table).map_err(failed)?;
+                let stats = table.stats().map_err(failed)?;
+                bytes += stats.stored_bytes() + stats.metadata_bytes() + stats.fragmented_bytes();
+            }
+            Ok(bytes)
+        };
+        measure().map_err(|error| file.explain(&error))
+    }
+
     /// Shrinks the file to the size of its contents. Blocks until that is done, and first until the
     /// changes that are compacted and [saved](crate::Store::save) have been deleted.
     ///

@@ -3,6 +3,7 @@
 pub(crate) mod alarm;
 mod hashing;
 mod pacing;
+pub(crate) mod pages;
 mod quarantine;
 pub(crate) mod records;
 pub(crate) mod space;
@@ -73,6 +74,8 @@ pub struct Watchdog {
     /// Keeps this member from accepting puts between an `alarm disarm` and the next alarm.
     pub(crate) is_over_quota: AtomicBool,
     pub(crate) is_defragmenting: AtomicBool,
+    pages: watch::Sender<Option<pages::Measurement>>,
+    measuring: Arc<tokio::sync::Mutex<()>>,
     pub(crate) backups: Arc<Semaphore>,
     pub(crate) scans: Arc<Semaphore>,
     pub(crate) failed_backups: AtomicU64,
@@ -87,6 +90,8 @@ impl Default for Watchdog {
             fault: watch::Sender::new(None),
             is_over_quota: AtomicBool::new(false),
             is_defragmenting: AtomicBool::new(false),
+            pages: watch::Sender::new(None),
+            measuring: Arc::default(),
             backups: Arc::new(Semaphore::new(MAX_BACKUPS)),
             scans: Arc::new(Semaphore::new(MAX_SCANS as usize)),
             failed_backups: AtomicU64::new(0),

@@ -51,9 +51,9 @@ pub(crate) const ALARMED: &[u8] = b"alarmed";
 /// element, the revision of a deletion, and the tag and the length of the key.
 const CHANGE_OVERHEAD: u64 = 16 + 18 + 2;
 
-/// Returns `dbSize` and `dbSizeInUse`, in bytes.
+/// Returns `dbSize` and the count that the quota limits, in bytes.
 ///
-/// The quota limits the second. It counts only what etcd's file would have to contain too, so a
+/// That covers only what etcd's file would have to contain too, so a
 /// store that fits a quota there fits it here. Our file also has the index, which etcd keeps in
 /// memory.
 pub(crate) fn sizes(view: &View) -> io::Result<(u64, u64)> {
@@ -172,6 +172,7 @@ pub(crate) fn defragment(member: &Member, directory: &Path) -> io::Result<()> {
         result = member.reader().defragment();
     }
     is_running.store(false, Ordering::Relaxed);
+    member.watchdog().pages.send_replace(None);
     recheck_quota(member);
     result
 }
