@@ -1,5 +1,8 @@
 //! Runs embedded members, and uses them through their services.
 
+#[path = "members/watches.rs"]
+mod watches;
+
 use std::io::Write;
 use std::path::Path;
 use std::time::Duration;
