@@ -18,7 +18,7 @@ use raft_node::Machine;
 use tonic::Code;
 
 use crate::space::{alarm, alarms, disarm, status};
-use crate::support::{Member, Sandbox, put, start_all, until};
+use crate::support::{Member, Sandbox, http, put, start_all, until};
 
 const RIGHT: &str = "balance=1000;";
 
@@ -308,10 +308,13 @@ async fn a_flipped_bit_is_neither_served_nor_backed_up() {
         member.stop().await;
     }
     c.spawn();
-    until("a started member", async || {
-        c.metric("etcd_server_has_leader").await
-    })
-    .await;
+    // A scrape would measure the pages in use, and so read the value too.
+    let version = async || {
+        http(&c.connections, &c.client, "GET /version", "")
+            .await
+            .ok()
+    };
+    until("a started member", version).await;
     damage(&sandbox.path("c.etcd/store.redb"));
     a.spawn();
     b.start().await;
