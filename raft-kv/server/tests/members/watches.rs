@@ -26,7 +26,7 @@ const TIMEOUT: Duration = Duration::from_secs(20);
 struct Server {
     member: Member,
     hub: Hub,
-    _server: raft_kv_server::server::Server,
+    _running: raft_kv_server::server::Server,
     _directory: TempDir,
 }
 
@@ -38,7 +38,7 @@ impl Server {
         Server {
             hub: Hub::start(member.reader().clone(), Limits::default()),
             member,
-            _server: server,
+            _running: server,
             _directory: directory,
         }
     }
