@@ -80,7 +80,7 @@ groups:
       # Without a quota, the metric and the ratio are negative.
       - alert: RaftKvQuotaAlmostReached
         expr: >-
-          etcd_mvcc_db_total_size_in_use_in_bytes{job="raft-kv"}
+          raft_kv_quota_used_bytes{job="raft-kv"}
           / etcd_server_quota_backend_bytes{job="raft-kv"} > 0.8
         for: 5m
         labels: { severity: warning }

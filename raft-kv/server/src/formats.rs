@@ -62,6 +62,9 @@ pub const LEASE_CALLS_SINCE_VERSION: u32 = 4;
 /// The first cluster version whose members keep their files in the subdirectory `member`.
 pub const MEMBER_DIRECTORY_SINCE_VERSION: u32 = 5;
 
+/// The first cluster version that signs simple tokens with a key that no backup has.
+pub(crate) const PRIVATE_KEY_SINCE_VERSION: u32 = 5;
+
 /// Marks a record update as a command with its user, in the cluster versions 2 and 3. No real
 /// record can have this name.
 pub(crate) const CHECKED_RECORD: &str = "\0checked";

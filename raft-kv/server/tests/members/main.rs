@@ -1,6 +1,7 @@
 //! Runs embedded members, and uses them through their services.
 
 mod lifecycle;
+mod watches;
 
 use std::io::Write;
 use std::path::Path;
