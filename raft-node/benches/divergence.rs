@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 use std::error::Error;
 use std::time::{Duration, Instant};
 
-use raft_node::testing::SteppedCluster;
 use raft_node::{Machine, StateMachine};
 use serde::{Deserialize, Serialize};
 
@@ -44,18 +43,16 @@ fn main() -> Result<(), Box<dyn Error>> {
         "jobs", "hashing", "copying for a snapshot"
     );
     for jobs in [1_000, 100_000, 1_000_000] {
-        let mut cluster = SteppedCluster::<Queue>::new(1)?;
-        cluster.propose(1, &jobs)?;
-        cluster.run(5)?;
+        let mut queue = Queue::default();
+        StateMachine::apply(&mut queue, jobs);
         let (mut hashing, mut copying) = (Duration::MAX, Duration::MAX);
         for _ in 0..10 {
-            // This command does nothing, but the cluster hashes the state after it.
-            cluster.propose(1, &0)?;
             let began = Instant::now();
-            cluster.settle()?;
+            #[expect(clippy::default_trait_access, reason = "the type is not exported")]
+            std::hint::black_box(queue.state_digest(Default::default()));
             hashing = hashing.min(began.elapsed());
             let began = Instant::now();
-            let _image = cluster.machine(1)?.image()?;
+            let _image = queue.image()?;
             copying = copying.min(began.elapsed());
         }
         println!("{jobs:>9}{hashing:>12.1?}{copying:>24.1?}");

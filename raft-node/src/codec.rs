@@ -87,19 +87,19 @@ pub(crate) fn write<T: Serialize>(value: &T, to: &mut dyn Write) -> io::Result<(
     to.flush()
 }
 
-/// Checks that `bytes`, which came from [`write`], can be read again. Some `serde` attributes
-/// produce values that can be written in this format, but not read.
-pub(crate) fn verify<T: DeserializeOwned>(bytes: &[u8]) -> io::Result<()> {
+/// Reads `bytes`, which came from [`write`], again. Some `serde` attributes produce values that can
+/// be written in this format, but not read.
+pub(crate) fn verify<T: DeserializeOwned>(bytes: &[u8]) -> io::Result<T> {
     // A misread length could make the decoder allocate more memory than exists.
     const LIMIT: usize = 1 << 30;
-    let is_readable = if bytes.len() <= LIMIT / 2 {
-        decode_within::<LIMIT, T>(bytes).is_ok()
+    let value = if bytes.len() <= LIMIT / 2 {
+        decode_within::<LIMIT, T>(bytes).ok()
     } else {
         let mut rest = bytes;
-        read::<T>(&mut rest).is_ok() && rest.is_empty()
+        read::<T>(&mut rest).ok().filter(|_| rest.is_empty())
     };
-    if is_readable {
-        return Ok(());
+    if let Some(value) = value {
+        return Ok(value);
     }
     let why = format!(
         "a `{}` cannot be decoded from its own encoding. Change the type, so that `Deserialize` \
@@ -107,6 +107,20 @@ pub(crate) fn verify<T: DeserializeOwned>(bytes: &[u8]) -> io::Result<()> {
         std::any::type_name::<T>()
     );
     Err(io::Error::new(io::ErrorKind::InvalidData, why))
+}
+
+/// Whether `value` is serialized as exactly these bytes.
+pub(crate) fn is_encoded_as<T: Serialize>(value: &T, bytes: &[u8]) -> bool {
+    struct Expected<'a>(&'a [u8]);
+    impl bincode::enc::write::Writer for Expected<'_> {
+        fn write(&mut self, bytes: &[u8]) -> Result<(), bincode::error::EncodeError> {
+            let rest = self.0.strip_prefix(bytes);
+            self.0 = rest.ok_or(bincode::error::EncodeError::UnexpectedEnd)?;
+            Ok(())
+        }
+    }
+    let mut rest = Expected(bytes);
+    bincode::serde::encode_into_writer(value, &mut rest, LARGE).is_ok() && rest.0.is_empty()
 }
 
 /// The size of a serialized value in bytes, or `usize::MAX` if it cannot be serialized.

@@ -5,7 +5,9 @@
 //! command without a new [`VERSION`](crate::StateMachine::VERSION).
 //!
 //! **In a test**, a [`SteppedCluster`](crate::testing::SteppedCluster) compares the states after
-//! every entry, and fails at the first one that differs.
+//! every entry while they are small, and fails at the first one that differs. It hashes larger states
+//! less often, so end such a test with a long [`run`](crate::testing::SteppedCluster::run): three
+//! nodes earn one comparison of about 40 values with each tick.
 //!
 //! **In a running cluster**, busy or idle, the leader picks an entry about every 30
 //! [ticks](crate::Builder::tick), and each connected member hashes its state at that entry. Nothing
@@ -34,12 +36,12 @@
 //! [`Once`](crate::once::Once). Outputs are not. If you implement [`Machine`](crate::Machine)
 //! yourself, nothing is compared, and the check costs nothing.
 //!
-//! - The order of elements counts in a `Vec`, `VecDeque`, `LinkedList`, slice, array or tuple. It
-//!   is ignored in maps, sets, heaps and unknown collections. It is also ignored in a list behind
-//!   serde's `with`, `into` or `transparent`, or that is a whole `untagged` variant, because such a
-//!   list may have been collected from a set.
-//! - If your own serialization code turns a set into a string, or into a `Vec` inside another value,
-//!   it must sort the set. Otherwise, equal states look different.
+//! - The order of elements counts only in tuples and arrays, because serde shows a `Vec` and a
+//!   `HashSet` alike. So lists that differ only in their order go unnoticed until that affects a
+//!   value. If your state has no such sets, [`IS_ORDERED`](crate::StateMachine::IS_ORDERED) makes
+//!   the order count everywhere but in maps.
+//! - If your own serialization code turns a set into a string or into bytes, it must sort the set.
+//!   Otherwise, equal states look different.
 //! - During an upgrade, the fields that both programs have are compared, without regard to order.
 //!   A running cluster cannot tell an upgrade from a field that `skip_serializing_if` leaves out on
 //!   only one member, nor from a structure that differs only below eight levels of fields.

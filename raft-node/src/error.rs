@@ -37,10 +37,11 @@ pub enum Reason {
     /// The command was applied while this node was far behind, and its output was too large to keep
     /// until the node caught up.
     OutputLost,
-    /// The command was serialized, but its serialized form cannot be deserialized again.
+    /// The command was serialized, but its serialized form cannot be deserialized again, or yields
+    /// another command.
     Unreadable,
-    /// A member runs a program that cannot read the command, or it is down and its program may be
-    /// unable to. Upgrade, start or remove that member.
+    /// A member runs a program that cannot read the command, or would misread it. Upgrade or remove
+    /// that member.
     Incompatible {
         /// The member.
         node: NodeId,

@@ -27,8 +27,7 @@
 //! - add a field with `#[serde(default)]`; in a tuple, at the end
 //! - add a variant in any position
 //! - reorder named fields or variants
-//! - rename types; but if a type is written as a scalar or a sequence, as with `transparent` or
-//!   `try_from`, its commands are refused while a member with the old name is down
+//! - rename types
 //!
 //! A command that the old program can read must have the same effect in the new one, and leave new
 //! fields of the state at their defaults. A default must never change, because it is also the value
@@ -47,36 +46,34 @@
 //! | A new field has its default value | It is stored with a mark that lets old programs ignore it |
 //! | A member would reject, drop or round anything, read a list as a set or a field as a key of a map, or the reverse | The command fails with [`Reason::Incompatible`](crate::Reason::Incompatible), before the log |
 //! | A part of the state is a list on one member and a set on another | All commands fail in the same way until the members agree again. [Replace the field](#other-changes) instead |
-//! | A member with another program is down | The command needs a majority that reads it. It must also fit that member's announced types, or have the same fields and variants as one of the last 4096 entries. Each scalar and sequence must have a Rust type with the same name and parameters there, unless that type is a `String` or a number that holds the value |
+//! | A member with another program is down | The command needs a majority that reads it. It is refused only if that member's announced types rule it out: by an unknown field or variant, a missing field, another kind of value, or a number that does not fit. So a deployment that changes no type refuses nothing |
 //! | A node is rolled back before anything new was used | It works. Once it has announced its types, new commands are refused again |
 //! | A node is rolled back, or joins with an old program, after something new was used | It stops, and names the type, the field or variant, and the remedy |
 //!
-//! Some types, such as those of the crate `time`, do not announce what they accept. While a member
-//! with another program is down, they can be used only where one of those entries had them.
-//!
-//! A member whose release of this crate cannot be asked is judged like one that is down, and
-//! announces no Rust types. So upgrade the crate and your types in separate steps.
+//! A member whose release of this crate cannot be asked is judged like one that is down.
 //!
 //! To test an upgrade, run both programs in a [`SteppedCluster`](crate::testing::SteppedCluster),
 //! and call `upgrade`, `roll_back` and `take_snapshot`.
 //!
 //! # What cannot be checked
 //!
-//! - **Code.** Serde shows the name of a validated type, but not its rules. A member that is down
-//!   is assumed to have the same rules. Two types of one name count as the same, unless one is from
-//!   `bytes`, `chrono`, `jiff`, `rust_decimal`, `time`, `url` or `uuid`.
-//! - **Hidden types, without a value.** Under `tag`, `untagged` and `flatten`, serde reads from a
-//!   private buffer, and what follows a validated type in a tuple is reached only with a valid
-//!   value. So these types are not announced. A change in them, such as from `String` to `Uuid` or
-//!   from a list to a set, is noticed only in commands, and only by members that answer.
+//! The node refuses only what it can show to be misread. It does not know:
+//!
+//! - **What a member that is down would accept.** Its announced types show neither validation, as
+//!   in a `Uuid` or behind `try_from`, nor *hidden types*: those under `tag`, `untagged` and
+//!   `flatten`, and those after a validated type in a tuple. They do not always show that a field or
+//!   an element is required, or that a wrapper holds a set. Use a change in such a place only once
+//!   all members have it.
+//! - **Hidden types in the state.** A change in them, such as from a list to a set, is noticed only
+//!   in commands.
 //! - **The variant of an `untagged` enum.** Serde writes only its contents. If the same code writes
 //!   two variants, as in `A(String)` and `B(String)`, the second is read as the first.
 //! - **The types that wrote earlier data.** A set reads a stored list, without its order and its
 //!   duplicates. A flattened map takes a stored field that is not marked as a default, and a new
 //!   field takes a stored entry of its name.
 //!
-//! A member that gets a command that it cannot read stops until it is upgraded. One that has more
-//! or fewer values than the others is reported as [diverged](crate::divergence).
+//! A member that gets a command that it cannot read stops until it is upgraded. One that reads
+//! other values than the rest is reported as [diverged](crate::divergence).
 //!
 //! These defaults may get no mark, and then count as something new:
 //!
@@ -113,9 +110,12 @@
 //! # Version 1
 //!
 //! A program without `VERSION` stores fields and variants by position, in the format of `bincode`,
-//! and its commands have no time. A value that cannot be read back that way is stored by name. The
-//! other members are asked about each such command, and a majority must answer. Releases of this
-//! crate that refused these values cannot read them.
+//! and its commands have no time. A value that would not come back the same that way, such as a
+//! variant after one with `#[serde(skip)]`, is stored by name. The other members are asked about each
+//! such command, and a majority must answer. Releases of this crate that refused these values cannot
+//! read them. A [`Machine`](crate::Machine) without `NAMED_SINCE` has no names, so such a command
+//! fails with [`Reason::Unreadable`](crate::Reason::Unreadable). Write `Deserialize` with the fields
+//! in the order of `Serialize`: in a state, a difference may go unnoticed.
 //!
 //! The only safe changes are an `alias`, and a new variant at the end of an enum, which you must
 //! not use until all members know it. A node refuses to start if its types would misread its own
@@ -136,7 +136,9 @@
 //! name, a `Vec<u8>` takes up to three bytes for each of its own. That does not count towards a
 //! command's limit until it reaches 15.5 MiB, but `bytes::Bytes` is smaller and faster.
 //!
-//! Version 1 encodes each command and snapshot a second time, to find fields that
-//! `skip_serializing_if` leaves out. For the data of that benchmark, this pass alone took 0.7 µs of
-//! processor time for a command, and 22 ms for 100 000 jobs, on a busy machine with two cores. The
-//! node applies no commands while it encodes a snapshot.
+//! A snapshot takes the memory of a second copy of the state, and about twice its encoded size. While
+//! serde reads a hidden type, it also buffers the whole of it, so do not put a large collection under
+//! `tag`, `untagged` or `flatten`. A restore takes linear time.
+//!
+//! Version 1 encodes each command and snapshot by name too, to find fields that
+//! `skip_serializing_if` leaves out. The node applies no commands while it encodes a snapshot.

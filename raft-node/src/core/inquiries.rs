@@ -1,9 +1,8 @@
 //! Asks the members that run other programs to read a command before it is proposed.
 //!
 //! One refusal keeps the command out of the log, and a majority of the voters must be known to read
-//! it. A member that does not answer is judged by the schema that it has announced. What that leaves
-//! in doubt is refused, unless the log has a command of the same form, which the member has to read
-//! anyway. A part that has another Rust type in that schema is always refused.
+//! it. A member that does not answer is judged by the schema that it has announced: the command is
+//! refused only if that schema shows that the member cannot read it.
 //!
 //! Questions and answers travel as proposals that the recipient takes out. A release that does not
 //! know them appends them to the log, where they have no effect.
@@ -14,30 +13,19 @@ use std::sync::Arc;
 use std::task::Poll;
 
 use bytes::Bytes;
-use raft_kernel::{ConfState, Index, Message, MessageBody, NodeId, Payload};
+use raft_kernel::{ConfState, Message, MessageBody, NodeId, Payload};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use super::{ELECTION_TICKS, View};
+use super::ELECTION_TICKS;
 use crate::codec::MAX_NAMED_VALUE;
 use crate::error::Reason;
 use crate::machine::encoding::Types;
-use crate::named::{self, Doubt, Schema};
-use crate::replica::{Encoding, Envelope, Members, Notice};
-use crate::store::LogReader;
+use crate::named::{self, Schema};
+use crate::replica::{Envelope, Members, Notice};
 
 /// After this many ticks without an answer, a member is absent until it is heard from again.
 const ABSENT_TICKS: u64 = 3;
-
-/// How long a command waits for an absent member whose schema leaves doubts, in ticks.
-const DOUBT_TICKS: u64 = ELECTION_TICKS as u64;
-
-/// How many of the newest entries are searched for forms, and how many bytes of them in one step.
-const SEARCHED_ENTRIES: u64 = 4096;
-const SEARCHED_BYTES: u64 = 1 << 20;
-
-/// The maximum number of known forms, each of which takes 8 bytes.
-const MAX_FORMS: usize = 1 << 17;
 
 type Reread = fn(&[u8]) -> Result<Vec<u8>, named::Error>;
 
@@ -56,9 +44,6 @@ pub(super) struct Inquiries {
     /// By the sequence number of the command.
     open: BTreeMap<u64, Inquiry>,
     last_id: u64,
-    /// The doubtful forms that committed commands have, up to the entry `searched`.
-    forms: BTreeSet<u64>,
-    searched: Index,
     pub(super) outbox: Vec<Message>,
     type_name: &'static str,
     reread: Reread,
@@ -73,8 +58,8 @@ struct Inquiry {
     due: u64,
     /// Each with the label of the program that gave it.
     answers: BTreeMap<NodeId, (Option<u64>, Result<(), String>)>,
-    /// The doubts about each member that had to be judged by its schema, and any other Rust type.
-    doubts: BTreeMap<NodeId, (Vec<Doubt>, Option<String>)>,
+    /// The result of judging each member that gives no answer by its schema.
+    misfits: BTreeMap<NodeId, Option<String>>,
 }
 
 /// Whether a member answers questions. One that has announced nothing may.
@@ -106,8 +91,6 @@ impl Inquiries {
             conf_state: ConfState::default(),
             open: BTreeMap::new(),
             last_id: nonce.rotate_left(32),
-            forms: BTreeSet::new(),
-            searched: 0,
             outbox: Vec::new(),
             type_name: type_name::<C>(),
             reread: named::reread::<C>,
@@ -130,7 +113,7 @@ impl Inquiries {
         self.program = own.label();
         self.conf_state.clone_from(&members.conf_state);
         if self.strangers != strangers {
-            (self.strangers, self.searched) = (strangers, 0);
+            self.strangers = strangers;
             self.schema.clone_from(&own.command);
             self.conflict = self
                 .strangers
@@ -139,7 +122,6 @@ impl Inquiries {
             // The answers may be those of programs that no longer run.
             self.open.clear();
             self.absent.clear();
-            self.forms.clear();
         }
     }
 
@@ -159,7 +141,7 @@ impl Inquiries {
             began: now,
             due: now,
             answers: BTreeMap::new(),
-            doubts: BTreeMap::new(),
+            misfits: BTreeMap::new(),
         };
         self.open.insert(sequence, inquiry);
     }
@@ -185,9 +167,9 @@ impl Inquiries {
         }
         let (age, is_due) = (now - inquiry.began, inquiry.due <= now);
         if is_due {
-            inquiry.due = now + age.clamp(2, DOUBT_TICKS);
+            inquiry.due = now + age.clamp(2, ELECTION_TICKS.into());
         }
-        let (mut silent, mut must_wait, mut doubted) = (Vec::new(), false, None);
+        let (mut silent, mut must_wait) = (Vec::new(), false);
         let refusal = |node, why: &str| {
             let why = format!("{why} (the command is a `{}`)", self.type_name);
             Poll::Ready(Err(Reason::Incompatible { node, why }))
@@ -198,9 +180,7 @@ impl Inquiries {
                 if !(self.fits_first_decoder)(command) {
                     return refusal(node, "its release of raft-node does not support this type");
                 }
-                if let Some(why) =
-                    inquiry.doubt(node, types, &self.schema, self.reread, &self.forms)
-                {
+                if let Some(why) = inquiry.misfit(node, types, &self.schema) {
                     return refusal(node, &why);
                 }
                 continue;
@@ -226,10 +206,9 @@ impl Inquiries {
             }
             if !self.absent.contains(&node) {
                 must_wait = true;
-            } else if let Some(why) =
-                inquiry.doubt(node, types, &self.schema, self.reread, &self.forms)
-            {
-                doubted = Some((node, why));
+            } else if let Some(why) = inquiry.misfit(node, types, &self.schema) {
+                let why = format!("{why}, and the node does not answer, so upgrade or remove it");
+                return refusal(node, &why);
             }
         }
         let has_majority = |voters: &[NodeId]| {
@@ -242,14 +221,7 @@ impl Inquiries {
         {
             return Poll::Pending;
         }
-        match doubted {
-            None => Poll::Ready(Ok(inquiry.command.clone())),
-            Some(_) if age < DOUBT_TICKS => Poll::Pending,
-            Some((node, why)) => refusal(
-                node,
-                &format!("{why}, and the node does not answer, so start or remove it"),
-            ),
-        }
+        Poll::Ready(Ok(inquiry.command.clone()))
     }
 
     /// Handles a message if it is a question or an answer, and returns whether it was.
@@ -285,8 +257,7 @@ impl Inquiries {
                 self.absent.remove(&received.from);
                 if let Some(inquiry) = self.open.values_mut().find(|it| it.id == id) {
                     let answer = reading.and_then(|theirs| {
-                        let same = (self.reread)(&inquiry.command)
-                            .and_then(|ours| named::same_reading(&inquiry.command, &ours, &theirs));
+                        let same = named::same_reading(&inquiry.command, self.reread, &theirs);
                         same.map_err(|why| why.to_string())
                     });
                     inquiry.answers.insert(received.from, (program, answer));
@@ -296,56 +267,14 @@ impl Inquiries {
         }
         true
     }
-
-    /// Collects the forms of the newest applied commands, while a member has to be judged by them.
-    pub(super) fn search_log<L: LogReader>(&mut self, log: &View<L>, applied: Index) {
-        let is_judged = |(id, types): (_, &Option<_>)| {
-            types.is_some() && (self.absent.contains(id) || !can_answer(types.as_ref()))
-        };
-        if !self.strangers.iter().any(is_judged) {
-            return;
-        }
-        let first = self.searched.max(applied.saturating_sub(SEARCHED_ENTRIES)) + 1;
-        for entry in log.stored_entries(first..applied + 1, SEARCHED_BYTES) {
-            self.searched = entry.index;
-            if let Payload::Command(bytes) = &entry.payload
-                && let Some((command, Encoding::ByName { .. })) =
-                    Envelope::decode(bytes).and_then(Envelope::into_command)
-            {
-                for types in self.strangers.values().flatten() {
-                    let doubts = named::doubts(&command, &types.command);
-                    let room = MAX_FORMS - self.forms.len();
-                    self.forms
-                        .extend(doubts.iter().map(|it| it.form).take(room));
-                }
-            }
-        }
-    }
 }
 
 impl Inquiry {
-    /// Why a member that gives no answer may be unable to read the command.
-    fn doubt(
-        &mut self,
-        node: NodeId,
-        types: Option<&Arc<Types>>,
-        own: &Schema,
-        reread: Reread,
-        forms: &BTreeSet<u64>,
-    ) -> Option<String> {
+    /// Why a member that gives no answer cannot read the command.
+    fn misfit(&mut self, node: NodeId, types: Option<&Arc<Types>>, own: &Schema) -> Option<String> {
         // A member that has announced nothing is treated like one that joins later.
-        let schema = &types?.command;
-        let (doubts, other_type) = self.doubts.entry(node).or_insert_with(|| {
-            let mut doubts = named::doubts(&self.command, schema);
-            // With unchanged types, such a field is an alias, or was skipped.
-            doubts.retain(|it| !it.is_about_default || own != schema);
-            named::allow_any_list_length(&mut doubts, &reread(&self.command).unwrap_or_default());
-            (doubts, named::other_type(&self.command, own, schema))
-        });
-        // The first release can never dispel a doubt, and its unchanged types have to keep working.
-        let counts =
-            |it: &&Doubt| !forms.contains(&it.form) && (!it.is_slight || can_answer(types));
-        let doubt = doubts.iter().find(counts).map(|it| &it.why);
-        other_type.as_ref().or(doubt).cloned()
+        let theirs = &types?.command;
+        let judge = || named::misfit(&self.command, own, theirs);
+        self.misfits.entry(node).or_insert_with(judge).clone()
     }
 }

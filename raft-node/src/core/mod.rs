@@ -484,7 +484,6 @@ impl<L: LogReader, W, R, O: Clone> Core<L, W, R, O> {
         if let Some(it) = &mut self.compatibility {
             it.inquiries
                 .retain(|sequence| self.proposals.is_pending(sequence));
-            it.inquiries.search_log(&self.view, self.applied);
         }
         let (compatibility, answers) = (self.compatibility.as_mut(), &mut self.answers);
         self.proposals

@@ -8,9 +8,9 @@
 //! - A *column* covers all values at one path, such as `jobs.priority`, in any order. The columns
 //!   that two states share are compared even if the shapes differ.
 //!
-//! Members of different releases exchange digests, so a change to the hashing needs a new frame.
+//! Members of different releases exchange digests, so a change to the hashing needs a new frame. The
+//! order of a sequence is the exception: whether it counts is part of the shape.
 
-mod order;
 mod ser;
 #[cfg(test)]
 mod tests;
@@ -28,8 +28,20 @@ const MAX_DEPTH: u32 = 8;
 pub struct DigestRules {
     /// Whether a variant is identified by its name, and not by its position.
     pub(crate) is_named: bool,
+    /// Whether the order of every sequence counts. To serde, a `Vec` looks like a `HashSet`.
+    pub(crate) is_ordered: bool,
     /// Gives up after this many values. Every 64 bytes of a string count as another value.
     pub(crate) max_values: usize,
+}
+
+impl Default for DigestRules {
+    fn default() -> Self {
+        DigestRules {
+            is_named: true,
+            is_ordered: false,
+            max_values: usize::MAX,
+        }
+    }
 }
 
 /// A summary of a state.
@@ -39,6 +51,9 @@ pub struct Digest {
     shape: u64,
     /// The first column is that of the state itself.
     columns: Vec<Column>,
+    /// The number of values that were hashed.
+    #[serde(skip)]
+    pub(crate) values: usize,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

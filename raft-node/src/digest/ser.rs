@@ -5,8 +5,8 @@ use std::fmt::Error;
 
 use serde::ser::{self, Serialize};
 
-use super::{Column, Digest, DigestRules, MAX_COLUMNS, MAX_DEPTH, order};
-use crate::named::without_sign_of_zero;
+use super::{Column, Digest, DigestRules, MAX_COLUMNS, MAX_DEPTH};
+use crate::named::{hash_bytes, mix, without_sign_of_zero};
 
 type Hashed = Result<u64, Error>;
 type Name = &'static str;
@@ -22,35 +22,18 @@ enum Kind {
     List,
 }
 
-/// Combines two numbers with the finalizer of `SplitMix64`. The hashers of `std` may change between
-/// compilers, and a CRC is linear, so swapped values could cancel out.
-#[inline]
-fn mix(first: u64, second: u64) -> u64 {
-    let mut bits = first.wrapping_add(1).wrapping_mul(0x9e37_79b9_7f4a_7c15) ^ second;
-    bits = (bits ^ (bits >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-    bits = (bits ^ (bits >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
-    bits ^ (bits >> 31)
-}
-
-#[inline]
-fn hash_bytes(bytes: &[u8]) -> u64 {
-    let (words, rest) = bytes.as_chunks();
-    let rest = rest.iter().fold(0, |all, byte| all << 8 | u64::from(*byte));
-    let start = mix(!(bytes.len() as u64), rest);
-    (words.iter()).fold(start, |hash, word| mix(hash, u64::from_le_bytes(*word)))
-}
-
 pub(super) fn digest<T: Serialize>(state: &T, rules: DigestRules) -> Option<Digest> {
     let mut sums = Sums {
         rules,
         shape: 0,
         columns: vec![Column::default()],
     };
-    let total = sums.hash_state(state).ok()?;
+    let total = sums.hash(Place::default(), state).ok()?;
     Some(Digest {
         total,
         shape: sums.shape,
         columns: sums.columns,
+        values: rules.max_values - sums.rules.max_values,
     })
 }
 
@@ -62,9 +45,6 @@ struct Place {
     depth: u32,
     /// The position of the path's column, or [`NO_COLUMN`].
     column: usize,
-    /// The type of the enclosing struct, and the name under which it is serialized. Both are empty
-    /// if the struct is known to be no conversion.
-    owner: (Name, Name),
 }
 
 const NO_COLUMN: usize = usize::MAX;
@@ -77,20 +57,10 @@ struct Sums {
 }
 
 impl Sums {
-    /// Not inlined, so that all variables of the serialization code lie beyond `self` on the stack.
-    #[inline(never)]
-    fn hash_state<T: Serialize>(&mut self, state: &T) -> Hashed {
-        self.hash(Place::default(), state)
-    }
-
     #[inline]
     fn hash<T: Serialize + ?Sized>(&mut self, place: Place, value: &T) -> Hashed {
         self.spend(1)?;
-        value.serialize(Hasher {
-            sums: self,
-            place,
-            declared: type_name::<T>(),
-        })
+        value.serialize(Hasher { sums: self, place })
     }
 
     #[inline]
@@ -114,7 +84,6 @@ impl Sums {
             path: mix(parent.path, key),
             depth: parent.depth + 1,
             column: self.column(parent, key, name),
-            owner: parent.owner,
         };
         self.shape = self.shape.wrapping_add(place.path);
         if let Some(column) = self.columns.get_mut(place.column) {
@@ -151,17 +120,9 @@ impl Sums {
 struct Hasher<'s> {
     sums: &'s mut Sums,
     place: Place,
-    /// The type of the value.
-    declared: Name,
 }
 
 impl<'s> Hasher<'s> {
-    #[inline]
-    fn named(mut self, name: Name) -> Self {
-        self.place.owner = (self.declared, name);
-        self
-    }
-
     #[inline]
     fn variant(mut self, position: u32, name: Name) -> Self {
         let key = if self.sums.rules.is_named {
@@ -295,24 +256,23 @@ impl<'s> ser::Serializer for Hasher<'s> {
         self.variant(position, variant).serialize_unit()
     }
 
-    fn serialize_newtype_struct<T: Serialize + ?Sized>(self, name: Name, value: &T) -> Hashed {
-        self.named(name).serialize_some(value)
+    fn serialize_newtype_struct<T: Serialize + ?Sized>(self, _: Name, value: &T) -> Hashed {
+        self.serialize_some(value)
     }
 
     fn serialize_newtype_variant<T: Serialize + ?Sized>(
         self,
-        name: Name,
+        _: Name,
         position: u32,
         variant: Name,
         value: &T,
     ) -> Hashed {
-        let inner = self.named(name).variant(position, variant);
+        let inner = self.variant(position, variant);
         Ok(mix(inner.place.path, inner.serialize_some(value)?))
     }
 
     fn serialize_seq(self, _: Option<usize>) -> Result<Parts<'s>, Error> {
-        let (owner, name) = self.place.owner;
-        if order::is_list(self.declared) && !order::is_converted(owner, name) {
+        if self.sums.rules.is_ordered {
             return Ok(self.list());
         }
         Ok(self.parts())
@@ -322,18 +282,18 @@ impl<'s> ser::Serializer for Hasher<'s> {
         Ok(self.list())
     }
 
-    fn serialize_tuple_struct(self, name: Name, _: usize) -> Result<Parts<'s>, Error> {
-        Ok(self.named(name).parts())
+    fn serialize_tuple_struct(self, _: Name, _: usize) -> Result<Parts<'s>, Error> {
+        Ok(self.parts())
     }
 
     fn serialize_tuple_variant(
         self,
-        name: Name,
+        _: Name,
         position: u32,
         variant: Name,
         _: usize,
     ) -> Result<Parts<'s>, Error> {
-        Ok(self.named(name).variant(position, variant).parts())
+        Ok(self.variant(position, variant).parts())
     }
 
     fn serialize_map(self, length: Option<usize>) -> Result<Parts<'s>, Error> {
@@ -344,18 +304,18 @@ impl<'s> ser::Serializer for Hasher<'s> {
     }
 
     #[inline]
-    fn serialize_struct(self, name: Name, _: usize) -> Result<Parts<'s>, Error> {
-        Ok(self.named(name).parts())
+    fn serialize_struct(self, _: Name, _: usize) -> Result<Parts<'s>, Error> {
+        Ok(self.parts())
     }
 
     fn serialize_struct_variant(
         self,
-        name: Name,
+        _: Name,
         position: u32,
         variant: Name,
         _: usize,
     ) -> Result<Parts<'s>, Error> {
-        Ok(self.named(name).variant(position, variant).parts())
+        Ok(self.variant(position, variant).parts())
     }
 
     fn is_human_readable(&self) -> bool {
@@ -398,10 +358,7 @@ impl Parts<'_> {
         name: Name,
         value: &T,
     ) -> Result<(), Error> {
-        let mut place = self.sums.enter(self.place, key, name);
-        if !order::is_temporary(value, std::ptr::from_ref(self.sums).addr()) {
-            place.owner = Default::default();
-        }
+        let place = self.sums.enter(self.place, key, name);
         let hash = self.sums.hash(place, value)?;
         self.hash = self.hash.wrapping_add(mix(key, hash));
         Ok(())

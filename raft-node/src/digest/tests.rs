@@ -1,4 +1,4 @@
-use std::collections::{BTreeMap, BTreeSet, BinaryHeap, HashMap, HashSet, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, BinaryHeap, HashMap, HashSet};
 use std::sync::Mutex;
 
 use proptest::collection::{btree_map, btree_set, vec};
@@ -9,8 +9,17 @@ use super::*;
 
 const RULES: DigestRules = DigestRules {
     is_named: true,
+    is_ordered: false,
     max_values: usize::MAX,
 };
+
+fn ordered(state: &impl Serialize) -> Digest {
+    let rules = DigestRules {
+        is_ordered: true,
+        ..RULES
+    };
+    Digest::of(state, rules).expect("the state can be serialized")
+}
 
 fn of(state: &impl Serialize) -> Digest {
     Digest::of(state, RULES).expect("the state can be serialized")
@@ -38,25 +47,6 @@ impl From<Converted> for Listed {
     }
 }
 
-#[derive(Serialize)]
-#[serde(tag = "kind", rename = "Other")]
-enum Tagged<T> {
-    Has { items: T },
-}
-
-#[derive(Serialize)]
-#[serde(tag = "kind", content = "with")]
-enum Adjacent {
-    Has { items: Vec<u32> },
-}
-
-#[derive(Serialize)]
-#[serde(tag = "kind")]
-enum Wrapper {
-    Listed(Box<Listed>),
-    Converted(Converted),
-}
-
 fn as_list<S: Serializer>(set: &HashSet<u32>, to: S) -> Result<S::Ok, S::Error> {
     set.iter().copied().collect::<Vec<_>>().serialize(to)
 }
@@ -68,7 +58,6 @@ fn equal_maps_sets_and_heaps_are_equal_at_any_depth() {
         nested: Vec<Option<HashMap<u32, Vec<HashSet<u32>>>>>,
         heap: Mutex<BinaryHeap<u32>>,
         converted: Converted,
-        wrapped: Vec<Wrapper>,
         #[serde(serialize_with = "as_list")]
         custom: HashSet<u32>,
         #[serde(flatten)]
@@ -80,7 +69,6 @@ fn equal_maps_sets_and_heaps_are_equal_at_any_depth() {
             nested: vec![Some(numbers.iter().map(|n| (*n, vec![set()])).collect())],
             heap: Mutex::new(numbers.clone().into()),
             converted: Converted(set()),
-            wrapped: vec![Wrapper::Converted(Converted(set()))],
             custom: set(),
             rest: numbers.iter().map(|n| (n.to_string(), nan)).collect(),
         })
@@ -97,24 +85,13 @@ fn the_sign_of_a_decimal_counts_unless_it_is_zero() {
 }
 
 #[test]
-fn the_order_of_a_list_counts_wherever_it_is() {
-    fn check<T: Serialize>(wrap: impl Fn(Vec<u32>) -> T) {
-        let name = std::any::type_name::<T>();
-        assert!(differ(&wrap(vec![1, 2]), &wrap(vec![2, 1])), "{name}");
-    }
-    check(|list| list);
-    check(|items| vec![Wrapper::Listed(Box::new(Listed { items }))]);
-    check(|list| Tagged::Has {
-        items: BTreeMap::from([(1, list)]),
-    });
-    check(|items| Adjacent::Has { items });
-    check(VecDeque::from);
-    check(Vec::into_boxed_slice);
-    check(Mutex::new);
-    check(Ok::<_, ()>);
-    check(|list| [list[0], list[1]]);
-    check(|list| HashSet::from([Some(list)]));
-    check(|items| HashMap::from([(1, Box::new(Listed { items }))]));
+fn the_order_of_a_list_counts_only_if_both_members_say_so() {
+    let (one, other) = (vec![1, 2], vec![2, 1]);
+    assert!(ordered(&one).differs_from(&ordered(&other)));
+    assert!(!differ(&one, &other) && differ(&(1, 2), &(2, 1)));
+    // Release 796430c9 hashes every `Vec` in order.
+    assert!(!ordered(&one).differs_from(&of(&one)));
+    assert!(ordered(&one).differs_from(&of(&vec![1, 3])));
 }
 
 #[test]
@@ -205,7 +182,7 @@ fn the_hashes_never_change_because_other_releases_compare_them() {
         BTreeMap::from([("more than a word", -1)]),
         (0.5, true, None::<u8>),
     );
-    let digest = of(&state);
+    let digest = ordered(&state);
     assert_eq!(
         [digest.total, digest.shape, digest.columns[0].sum],
         [
@@ -226,7 +203,7 @@ proptest! {
     ) {
         for one in &states {
             for other in &states {
-                prop_assert_eq!(differ(one, other), one != other, "{:?} {:?}", one, other);
+                prop_assert_eq!(ordered(one).differs_from(&ordered(other)), one != other, "{:?} {:?}", one, other);
             }
         }
     }
@@ -234,7 +211,7 @@ proptest! {
     #[test]
     fn any_columns_can_be_searched(links in vec(vec((0..3u64, 0..5usize), 0..3), 0..5)) {
         let column = |children| Column { children, ..Column::default() };
-        let digest = Digest { total: 0, shape: 0, columns: links.into_iter().map(column).collect() };
+        let digest = Digest { total: 0, shape: 0, values: 0, columns: links.into_iter().map(column).collect() };
         prop_assert_eq!(digest.differing_field(&digest), None);
     }
 }

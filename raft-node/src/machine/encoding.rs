@@ -80,12 +80,10 @@ pub(crate) struct Types {
 impl Types {
     /// The types of `M`, in the executable with the checksum `build`.
     pub(crate) fn of<M: Machine>(build: u64) -> Self {
-        let label =
-            BuildHasherDefault::<DefaultHasher>::default().hash_one((build, TypeId::of::<M>()));
         let state = M::state_type().map(|it| (it.schema)()).unwrap_or_default();
         Types {
             command: Schema::of::<M::Command>(),
-            state: state.with_label(label),
+            state: state.with_label(label_of::<M>(build)),
         }
     }
 
@@ -94,6 +92,11 @@ impl Types {
     pub(crate) fn label(&self) -> Option<u64> {
         self.state.label()
     }
+}
+
+/// The [label](Types::label) of `M`, in the executable with the checksum `build`.
+pub(crate) fn label_of<M: Machine>(build: u64) -> u64 {
+    BuildHasherDefault::<DefaultHasher>::default().hash_one((build, TypeId::of::<M>()))
 }
 
 /// The type of a [`StateMachine`]'s state.
@@ -105,7 +108,7 @@ pub struct StateType {
 /// Who may have to read an image.
 pub struct Readers {
     pub(crate) is_named: bool,
-    /// The first program and those of the members, each once.
+    /// The first program and those of the members, each once, without this one.
     pub(crate) programs: Vec<Arc<Types>>,
     pub(crate) defaults: Defaults,
 }
@@ -132,8 +135,29 @@ pub(crate) fn by_position<const LIMIT: usize, T: Serialize + DeserializeOwned>(
 ) -> Option<Vec<u8>> {
     let mut bytes = Vec::with_capacity(128);
     codec::encode_within::<LIMIT, _>(value, &mut bytes).ok()?;
-    let is_readable = !named::skips_fields(value) && codec::decode::<T>(&bytes).is_ok();
+    let is_readable =
+        !named::skips_fields(value) && reads_back(value, &bytes, |it| codec::decode(it).ok());
     (is_readable && !bytes.starts_with(&MAGIC)).then_some(bytes)
+}
+
+/// Whether `decode` makes `value` of `bytes`, its encoding by position. It may yield another value
+/// without an error: after a variant with `#[serde(skip)]`, each variant is read as the next.
+pub(crate) fn reads_back<T: Serialize + DeserializeOwned>(
+    value: &T,
+    bytes: &[u8],
+    decode: fn(&[u8]) -> Option<T>,
+) -> bool {
+    let read = match decode(bytes) {
+        Some(read) if codec::is_encoded_as(&read, bytes) => return true,
+        Some(read) => named::content_hash(&read),
+        None => return false,
+    };
+    // A map may come back in another order. A type that normalizes its values does so by name too.
+    let by_name =
+        || named::content_hash(&named::decode_to_show::<T>(&named::encode(value).ok()?).ok()?);
+    read == named::content_hash(value)
+        || read == by_name()
+        || named::varies(|| named::content_hash(&decode(bytes)?))
 }
 
 /// Encodes a command by name, if it can be read back.
@@ -181,8 +205,8 @@ pub(crate) fn encode_command<M: Machine, const LIMIT: usize>(
         let mut bytes = Vec::with_capacity(512);
         codec::encode_within::<LIMIT, _>(command, &mut bytes)
             .map_err(|_| Reason::TooLarge(LIMIT))?;
-        codec::decode::<M::Command>(&bytes).map_err(|_| Reason::Unreadable)?;
-        return Ok(bytes);
+        let is_readable = reads_back(command, &bytes, |it| codec::decode(it).ok());
+        return is_readable.then_some(bytes).ok_or(Reason::Unreadable);
     }
     if M::NAMED_SINCE.is_none() {
         match by_position::<LIMIT, _>(command) {
@@ -252,20 +276,27 @@ pub(crate) fn image<S: StateMachine>(state: &S, readers: &Readers) -> io::Result
         )
     };
     let own = Schema::of::<S>();
+    let mut programs = readers.programs.clone();
+    programs.retain(|other| !own.has_same_names(&other.state));
     // Only a type that the schema cannot see into may need its human-readable form.
     let encoded = if own.has_gaps() {
-        named::encode_to_store(state, Origins::Record)
+        let origins = if programs.is_empty() {
+            Origins::Skip
+        } else {
+            Origins::Record
+        };
+        named::encode_to_store(state, origins)
     } else {
         named::encode_compactly(state)
     };
     let encoded = encoded.map_err(invalid)?;
-    let (programs, defaults) = (readers.programs.clone(), readers.defaults);
+    let defaults = readers.defaults;
     Ok(Box::new(move |to| {
-        let others = programs.iter().map(|other| &other.state);
-        let others: Vec<_> = others.filter(|other| !own.has_same_names(other)).collect();
+        let others: Vec<_> = programs.iter().map(|other| &other.state).collect();
         let (bytes, origins) = (encoded.bytes, encoded.origins);
         let bytes = named::rewrite_defaults::<S>(&bytes, &origins, &others, defaults, SEARCH_BYTES)
             .unwrap_or(bytes);
+        drop(origins);
         named::read_back::<S>(&bytes, encoded.callers).map_err(invalid)?;
         to.write_all(&MAGIC)?;
         to.write_all(&(bytes.len() as u64).to_le_bytes())?;
@@ -275,14 +306,18 @@ pub(crate) fn image<S: StateMachine>(state: &S, readers: &Readers) -> io::Result
 
 /// Returns `None` if the state needs names.
 fn image_by_position<S: StateMachine>(state: &S) -> Option<Image> {
-    if named::skips_fields(state) {
+    let layout = Schema::layout_of::<S>();
+    if !named::fits_layout(state, &layout) {
         return None;
     }
     let mut bytes = Vec::new();
     codec::write(state, &mut bytes).ok()?;
+    bytes.shrink_to_fit();
     // Where a failure is likely, find out while the state is at hand. Otherwise, let commands go on.
-    let is_doubtful = Schema::layout_of::<S>().has_gaps();
-    if bytes.starts_with(&MAGIC) || is_doubtful && codec::verify::<S>(&bytes).is_err() {
+    let is_doubtful = layout.has_gaps();
+    if bytes.starts_with(&MAGIC)
+        || is_doubtful && !reads_back(state, &bytes, |it| codec::verify(it).ok())
+    {
         return None;
     }
     Some(Box::new(move |to| {

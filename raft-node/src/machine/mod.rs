@@ -26,7 +26,7 @@ use encoding::{Readers, StateType};
 /// [change these types](crate::upgrades) later.
 ///
 /// The node decodes each snapshot before it stores it, which briefly takes the memory of another
-/// copy of the state. If that fails, it [keeps its log instead](crate::upgrades#types). To find
+/// copy of the state, and about twice its encoded size. If that fails, it [keeps its log instead](crate::upgrades#types). To find
 /// out in a test, call [`SteppedCluster::snapshot`](crate::testing::SteppedCluster::snapshot).
 ///
 /// ```
@@ -55,6 +55,11 @@ pub trait StateMachine: Default + Serialize + DeserializeOwned + Send + 'static 
     /// Whether every command takes only a few microseconds, and never blocks. The node can then
     /// answer sooner: see [`Machine::is_quick`].
     const IS_QUICK: bool = false;
+
+    /// Whether members also [compare](crate::divergence) the order of the elements in each list. Set
+    /// this only if the state has no `HashSet`, no `BinaryHeap` and no list that is written from a
+    /// `HashMap`, because serde shows them all as lists.
+    const IS_ORDERED: bool = false;
 
     /// The newest cluster version that this program understands. A cluster rises to a version once
     /// all members are connected and understand it, and it never falls.
@@ -332,7 +337,14 @@ impl<S: StateMachine> Machine for S {
     }
 
     fn state_digest(&self, rules: DigestRules) -> Option<Digest> {
-        Digest::of(self, rules)
+        let is_ordered = rules.is_ordered || S::IS_ORDERED;
+        Digest::of(
+            self,
+            DigestRules {
+                is_ordered,
+                ..rules
+            },
+        )
     }
 
     fn apply(&mut self, command: S::Command) -> S::Output {

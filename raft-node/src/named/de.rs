@@ -9,10 +9,11 @@ use serde::Serialize;
 use serde::de::value::BorrowedStrDeserializer;
 use serde::de::{self, DeserializeOwned, DeserializeSeed, Visitor};
 
-use super::format::{Reader, Token, deeper, is_readable};
+use super::compare::{no_default_changed, nothing_lost};
+use super::format::{Reader, Token, deeper, fits_f32, is_readable};
 use super::marks::without_marked;
-use super::ser::{Encoded, encode_like};
-use super::value::{no_default_changed, nothing_lost};
+use super::ser::{Encoded, Origins, encode_like};
+use super::value::is_equal;
 use super::{Error, unknown};
 
 /// Decodes a value. Fails if `T` would drop or round any of the data.
@@ -26,7 +27,7 @@ pub(crate) fn decode<T: Serialize + DeserializeOwned>(bytes: &[u8]) -> Result<T,
     // A buffer takes all marked values, also those for which the type has no field.
     for shorter in without_marked(bytes) {
         if let Ok((value, _)) = Decoder::new(&shorter).checked(&shorter)
-            && no_default_changed(bytes, &encode_like(&value, bytes)?).is_ok()
+            && no_default_changed(bytes, &encode_like(&value, bytes, Origins::Record)?).is_ok()
         {
             return Ok(value);
         }
@@ -40,8 +41,10 @@ pub(crate) fn read_back<T: Serialize + DeserializeOwned>(
     bytes: &[u8],
     callers: u64,
 ) -> Result<(), Error> {
-    match Decoder::new(bytes).checked::<T>(bytes)?.1 {
-        Some(again) if again.callers != callers => Err(Error::new(
+    let mut decoder = Decoder::new(bytes);
+    decoder.is_own = true;
+    match decoder.checked::<T>(bytes)?.1 {
+        Some(again) if again != callers => Err(Error::new(
             "a value comes back with another type. If an `untagged` enum has an earlier variant \
              that accepts it, reorder the variants or remove `untagged`",
         )),
@@ -57,7 +60,7 @@ pub(super) fn changes_type<T: Serialize + DeserializeOwned>(
     decoder.is_lenient = true;
     let value: T = decoder.whole()?;
     Ok(decoder.asked == Asked::Buffer
-        && encode_like(&value, &written.bytes)?.callers != written.callers)
+        && encode_like(&value, &written.bytes, Origins::Skip)?.callers != written.callers)
 }
 
 /// Decodes a value for display. It may lack fields that were under `tag`, `untagged` or `flatten`.
@@ -86,6 +89,8 @@ struct Decoder<'a> {
     /// The name of the struct that was entered last.
     within: Name,
     is_lenient: bool,
+    /// Whether this program has written the value, and so has all its marked fields.
+    is_own: bool,
     is_readable: bool,
     asked: Asked,
 }
@@ -112,6 +117,7 @@ impl<'a> Decoder<'a> {
             field: Some(""),
             within: "?",
             is_lenient: false,
+            is_own: false,
             is_readable: is_readable(bytes),
             asked: Asked::Types,
         }
@@ -122,18 +128,25 @@ impl<'a> Decoder<'a> {
         self.reader.finish().map(|()| value)
     }
 
-    /// Decodes all of `bytes`. If serde has used a buffer, also returns the value's own encoding.
+    /// Decodes all of `bytes`. If serde has used a buffer, also returns the value's callers.
     fn checked<T: Serialize + DeserializeOwned>(
         &mut self,
         bytes: &[u8],
-    ) -> Result<(T, Option<Encoded>), Error> {
+    ) -> Result<(T, Option<u64>), Error> {
         let value = self.whole()?;
         if self.asked != Asked::Buffer {
             return Ok((value, None));
         }
-        let again = encode_like(&value, bytes)?;
+        // A flattened map may have taken a marked field. Only the origins show that.
+        if self.is_own || !self.reader.has_seen_mark {
+            let again = encode_like(&value, bytes, Origins::Skip)?;
+            if is_equal(bytes, &again.bytes) {
+                return Ok((value, Some(again.callers)));
+            }
+        }
+        let again = encode_like(&value, bytes, Origins::Record)?;
         nothing_lost(bytes, &again)?;
-        Ok((value, Some(again)))
+        Ok((value, Some(again.callers)))
     }
 
     /// Gives the visitor whatever comes next. `fields` are those that it expects, if it has any.
@@ -229,11 +242,6 @@ impl<'a> Decoder<'a> {
         }
         self.visit(token, None, to)
     }
-}
-
-#[expect(clippy::cast_possible_truncation, reason = "this looks for the loss")]
-fn fits_f32(number: f64) -> bool {
-    f64::from(number as f32).to_bits() == number.to_bits()
 }
 
 macro_rules! as_stored {

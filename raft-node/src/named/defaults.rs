@@ -3,17 +3,19 @@
 //! Serde does not tell what a default is. So this leaves a field out of the real value, decodes the
 //! result, and looks whether the field has come back unchanged.
 
+use std::borrow::Cow;
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use super::format::{Token, Writer, hash, is_readable};
+use super::format::{Token, Writer, is_readable};
+use super::hash::hash;
 use super::origin::{Kind, Origin};
 use super::schema::{Id, Schema, Shape};
-use super::ser::encode_like;
-use super::value::Value;
+use super::ser::{Origins, encode_like};
+use super::value::{Part, Value, unordered_hash};
 use super::{Error, decode_leniently, without_panic};
 
 /// A struct with `flatten` looks like a map, and a tuple like a sequence. Longer ones are data.
@@ -67,14 +69,19 @@ pub(crate) fn rewrite_defaults<T: Serialize + DeserializeOwned>(
     how: Defaults,
     budget: usize,
 ) -> Option<Vec<u8>> {
-    let reading = |bytes: &[u8]| {
+    let reading = |attempt: Cow<[u8]>, model: &[u8]| {
         without_panic(|| {
-            let again = encode_like(&decode_leniently::<T>(bytes)?, bytes)?;
-            Ok(Value::parse(&again.bytes)?.unordered_hash())
+            let value = decode_leniently::<T>(&attempt)?;
+            // It may be as large as the state.
+            drop(attempt);
+            unordered_hash(&encode_like(&value, model, Origins::Skip)?.bytes)
         })
     };
     rewrite(bytes, origins, schemas, how, budget, reading)
 }
+
+/// Decodes its first argument, and hashes the result's encoding in the form of the second.
+type Reading = fn(Cow<[u8]>, &[u8]) -> Result<u64, Error>;
 
 fn rewrite(
     bytes: &[u8],
@@ -82,7 +89,7 @@ fn rewrite(
     schemas: &[&Schema],
     how: Defaults,
     budget: usize,
-    reading: fn(&[u8]) -> Result<u64, Error>,
+    reading: Reading,
 ) -> Option<Vec<u8>> {
     schemas.first()?;
     let (value, mut found) = (Value::with_origins(bytes, origins).ok()?, BTreeMap::new());
@@ -105,17 +112,17 @@ fn rewrite(
     found.first()?;
 
     let rewritten = |fields: &BTreeSet<Field>, how| {
-        let mut to = Writer::new(is_readable(bytes));
+        let mut to = Writer::new(is_readable(bytes), bytes.len());
         write(&value, 0, (fields, how), &mut to);
-        to.bytes
+        to.finish()
     };
-    let (expected, mut defaults) = (reading(bytes).ok()?, BTreeSet::new());
+    let (expected, mut defaults) = (reading(bytes.into(), bytes).ok()?, BTreeSet::new());
     for (field, candidate) in found {
         if candidate.next.is_some_and(|it| !defaults.contains(&it)) {
             continue;
         }
         defaults.insert(field);
-        if reading(&rewritten(&defaults, Defaults::Omit)) != Ok(expected) {
+        if reading(rewritten(&defaults, Defaults::Omit).into(), bytes) != Ok(expected) {
             defaults.remove(&field);
         }
     }
@@ -126,44 +133,31 @@ fn rewrite(
 fn family(value: &Value, within: u64) -> Option<u64> {
     let within = within ^ u64::from(value.origin.type_hash);
     if value.token == Token::Seq {
-        let length = value.elements().take(MAX_FIELDS).count();
+        let length = value.parts().take(MAX_FIELDS).count();
         return (length < MAX_FIELDS).then(|| hash(&(within, length)));
     }
-    let fields = || {
-        value
-            .entries()
-            .filter(|(key, _)| key.key_kind != Kind::Entry)
-    };
-    let names = || fields().map(|(key, _)| key.name());
-    let may_be_flattened = value.token == Token::Map
-        && names().nth(MAX_FIELDS).is_none()
-        && names().all(|name| !name.is_empty());
-    (value.token == Token::Struct || may_be_flattened).then(|| {
-        names()
-            .map(|name| hash(&name))
-            .fold(hash(&within), u64::wrapping_add)
+    matches!(value.token, Token::Struct | Token::Map).then_some(())?;
+    let fields = value.parts().filter(|it| it.key_kind != Kind::Entry);
+    fields.enumerate().try_fold(hash(&within), |sum, (at, it)| {
+        let may_be_field = value.token == Token::Struct || at < MAX_FIELDS && !it.name().is_empty();
+        may_be_field.then(|| sum.wrapping_add(hash(&it.name())))
     })
 }
 
-/// The field to which the part of `value` at this position belongs.
-fn field(family: u64, value: &Value, at: usize) -> Field {
-    match value.token {
-        Token::Seq => hash(&(family, at)),
-        _ => hash(&(family, value.parts[at & !1].name())),
+/// The field that the part at this position is.
+fn field(family: u64, at: usize, part: &Part) -> Field {
+    match part.key {
+        None => hash(&(family, at)),
+        Some(_) => hash(&(family, part.name())),
     }
 }
 
-/// Identifies the field or variant that encloses the part of `value` at this position, and how deep
-/// the part is in it. The depth tells a tuple from a list of the same length inside it.
-fn enclosing(value: &Value, at: usize, outer: u64) -> u64 {
-    let key = || &value.parts[at & !1];
+/// Identifies the field or variant that encloses this part of `value`, and how deep the part is in
+/// it. The depth tells a tuple from a list of the same length inside it.
+fn enclosing(value: &Value, part: &Part, outer: u64) -> u64 {
     match value.token {
         Token::Variant(name) => hash(&name),
-        Token::Struct | Token::Map
-            if value.token == Token::Struct || key().key_kind == Kind::Field =>
-        {
-            hash(&(key().name(), value.origin.type_hash))
-        }
+        _ if part.key_kind == Kind::Field => hash(&(part.name(), value.origin.type_hash)),
         _ => hash(&outer),
     }
 }
@@ -176,17 +170,17 @@ struct Search<'s> {
 
 impl Search<'_> {
     fn value(&mut self, value: &Value, id: Id, within: u64) {
-        let (shape, family) = (self.schema.shape(id), family(value, within));
-        if family.is_none() && value.parts.is_empty() {
+        if !value.token.has_parts() {
             return;
         }
-        for (at, part) in value.elements().enumerate() {
-            let inner = shape.part(value, at);
+        let (shape, family) = (self.schema.shape(id), family(value, within));
+        for (at, part) in value.parts().enumerate() {
+            let inner = shape.part(value.token, at, part.name());
             let is_unknown = inner.is_none() && matches!(shape, Shape::Struct(_) | Shape::Unit);
             // Serde makes a missing option `None` even if the type never expects that.
             let may_be_unknown = *shape == Shape::Opaque
                 && self.how != Defaults::OmitUnknown
-                && part.token != Token::Some;
+                && part.value.token != Token::Some;
             let class = match value.token {
                 Token::Seq if inner.is_none() && matches!(shape, Shape::Tuple(_)) => {
                     Some(Class::Field)
@@ -196,9 +190,9 @@ impl Search<'_> {
                     Kind::Tuple => Some(Class::Field),
                     _ => Some(Class::MaybeElement),
                 },
-                _ if at % 2 == 0 || !is_unknown && !may_be_unknown => None,
+                _ if !is_unknown && !may_be_unknown => None,
                 Token::Struct => Some(Class::Field),
-                Token::Map => match value.parts[at - 1].key_kind {
+                Token::Map => match part.key_kind {
                     Kind::Entry => None,
                     Kind::Field => Some(Class::Flattened),
                     _ => Some(Class::MaybeEntry),
@@ -206,10 +200,9 @@ impl Search<'_> {
                 _ => None,
             };
             if let Some((family, class)) = family.zip(class) {
-                let has_next =
-                    || value.token == Token::Seq && value.elements().nth(at + 1).is_some();
-                let next = || has_next().then(|| field(family, value, at + 1));
-                let (field, own) = (field(family, value, at), part.unordered_hash());
+                let has_next = || part.key.is_none() && value.parts().nth(at + 1).is_some();
+                let next = || has_next().then(|| field(family, at + 1, &part));
+                let (field, own) = (field(family, at, &part), part.value.unordered_hash());
                 let candidate = self.found.entry(field).or_insert_with(|| Candidate {
                     value: Some(own),
                     count: 0,
@@ -220,8 +213,12 @@ impl Search<'_> {
                 candidate.count += 1;
                 candidate.value.take_if(|first| *first != own);
             }
+            let within = enclosing(value, &part, within);
+            if let Some((key, id)) = part.key.as_ref().zip(shape.key()) {
+                self.value(key, id, within);
+            }
             if let Some(inner) = inner {
-                self.value(&part, inner, enclosing(value, at, within));
+                self.value(&part.value, inner, within);
             }
         }
     }
@@ -233,22 +230,26 @@ fn write<'a>(
     plan: (&BTreeSet<Field>, Defaults),
     to: &mut Writer<'a>,
 ) {
-    let (family, (defaults, how)) = (family(value, within), plan);
     to.token(value.token);
-    for (at, part) in value.elements().enumerate() {
-        let is_key = value.token != Token::Seq && at % 2 == 0;
-        let is_default = family.is_some_and(|it| defaults.contains(&field(it, value, at)));
+    if !value.token.has_parts() {
+        return;
+    }
+    let (family, (defaults, how)) = (family(value, within), plan);
+    for (at, part) in value.parts().enumerate() {
+        let is_default = family.is_some_and(|it| defaults.contains(&field(it, at, &part)));
         if is_default && how != Defaults::Mark {
             continue;
         }
-        if is_default && !is_key {
+        let within = enclosing(value, &part, within);
+        match &part.key {
+            Some(_) if value.token == Token::Struct => to.name(part.name()),
+            Some(key) => write(key, within, plan, to),
+            None => {}
+        }
+        if is_default {
             to.mark_default();
         }
-        if is_key && value.token == Token::Struct {
-            to.name(part.name());
-        } else {
-            write(&part, enclosing(value, at, within), plan, to);
-        }
+        write(&part.value, within, plan, to);
     }
     to.close(value.token);
 }

@@ -15,9 +15,10 @@
 //! A name is spelled out once: 1, length, text. After that, the first name is 2, the second 3, and so
 //! on. Names of types are not stored.
 
-use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher, Hash};
+use std::rc::Rc;
 
 use super::Error;
+use super::hash::{hash, hash_bytes, mix};
 
 /// How deeply values may be nested. This limits the stack that decoding needs.
 pub(super) const MAX_DEPTH: usize = 256;
@@ -49,6 +50,12 @@ pub(super) enum Token<'a> {
 }
 
 impl Token<'_> {
+    /// Whether more than this token may belong to the value.
+    pub(super) fn has_parts(self) -> bool {
+        use Token::{Map, Seq, Struct, Variant};
+        matches!(self, Token::Some | Seq | Map | Struct | Variant(_))
+    }
+
     /// The number, if an `f64` holds it exactly.
     #[expect(
         clippy::cast_precision_loss,
@@ -69,15 +76,15 @@ impl Token<'_> {
     /// Adds the kind of this token, and the name of a variant, to the hash of a place in a value.
     pub(super) fn form(self, place: u64) -> u64 {
         match self {
-            Token::Variant(name) => hash(&(place, "variant", name)),
-            _ => hash(&(place, std::mem::discriminant(&self))),
+            Token::Variant(name) => mix(place, hash_bytes(name.as_bytes())),
+            _ => mix(place, hash(&std::mem::discriminant(&self))),
         }
     }
 }
 
-/// A hash for use within this process.
-pub(super) fn hash(value: &impl Hash) -> u64 {
-    BuildHasherDefault::<DefaultHasher>::default().hash_one(value)
+#[expect(clippy::cast_possible_truncation, reason = "this looks for the loss")]
+pub(super) fn fits_f32(number: f64) -> bool {
+    f64::from(number as f32).to_bits() == number.to_bits()
 }
 
 /// Fails if a value at this depth is nested too deeply. Otherwise returns the depth of its parts.
@@ -101,11 +108,17 @@ pub(super) struct Writer<'a> {
 }
 
 impl<'a> Writer<'a> {
-    pub(super) fn new(is_readable: bool) -> Self {
-        let mut bytes = Vec::with_capacity(128);
+    pub(super) fn new(is_readable: bool, capacity: usize) -> Self {
+        let mut bytes = Vec::with_capacity(capacity);
         bytes.extend(is_readable.then_some(READABLE));
         let names = Vec::new();
         Writer { bytes, names }
+    }
+
+    /// Returns the bytes. A large value gives its spare capacity back.
+    pub(super) fn finish(mut self) -> Vec<u8> {
+        self.bytes.shrink_to(4096);
+        self.bytes
     }
 
     /// Says that the next value is the default of its field.
@@ -201,9 +214,16 @@ impl<'a> Writer<'a> {
     }
 }
 
+#[derive(Clone)]
 pub(super) struct Reader<'a> {
     pub(super) rest: &'a [u8],
+    /// The names so far.
     names: Vec<&'a str>,
+    /// Takes the place of `names` in a reader that can start anywhere in the value.
+    all_names: Option<Rc<[&'a str]>>,
+    /// The number of sequences, maps, structs and skipped keys so far. Each has an origin.
+    pub(super) origins: usize,
+    pub(super) has_seen_mark: bool,
 }
 
 impl<'a> Reader<'a> {
@@ -211,6 +231,17 @@ impl<'a> Reader<'a> {
         Reader {
             rest: bytes.strip_prefix(&[READABLE]).unwrap_or(bytes),
             names: Vec::new(),
+            all_names: None,
+            origins: 0,
+            has_seen_mark: false,
+        }
+    }
+
+    /// A reader at the start of `bytes`, which this one has read, that knows all their names.
+    pub(super) fn rewound(self, bytes: &'a [u8]) -> Self {
+        Reader {
+            all_names: Some(self.names.into()),
+            ..Reader::new(bytes)
         }
     }
 
@@ -248,6 +279,7 @@ impl<'a> Reader<'a> {
     #[inline]
     pub(super) fn token(&mut self) -> Result<Token<'a>, Error> {
         let [tag] = self.array()?;
+        self.origins += usize::from(matches!(tag, 11..=13));
         Ok(match tag {
             0 => Token::Unit,
             1 | 2 => Token::Bool(tag == 2),
@@ -272,13 +304,19 @@ impl<'a> Reader<'a> {
     pub(super) fn name(&mut self) -> Result<Option<&'a str>, Error> {
         match usize::try_from(self.number()?).unwrap_or(usize::MAX) {
             0 => Ok(None),
+            1 if self.all_names.is_some() => self.text().map(Some),
             1 if self.names.len() < MAX_NAMES => {
                 let name = self.text()?;
                 self.names.push(name);
                 Ok(Some(name))
             }
             1 => Err(Error::malformed()),
-            number => match self.names.get(number - 2) {
+            number => match self
+                .all_names
+                .as_deref()
+                .unwrap_or(&self.names)
+                .get(number - 2)
+            {
                 Some(name) => Ok(Some(name)),
                 None => Err(Error::malformed()),
             },
@@ -294,7 +332,9 @@ impl<'a> Reader<'a> {
     /// Consumes the mark of a default value, if that is next.
     #[inline]
     pub(super) fn take_default(&mut self) -> bool {
-        self.take(DEFAULT)
+        let is_marked = self.take(DEFAULT);
+        self.has_seen_mark |= is_marked;
+        is_marked
     }
 
     #[inline]
@@ -310,19 +350,23 @@ impl<'a> Reader<'a> {
         is_done.then_some(()).ok_or_else(Error::malformed)
     }
 
-    /// Whether the next token is a whole value.
-    pub(super) fn is_at_scalar(&self) -> bool {
-        matches!(self.rest.first(), Some(0..=9 | SMALL..))
-    }
-
     /// Skips the next value.
     pub(super) fn skip(&mut self, depth: usize) -> Result<(), Error> {
-        let depth = deeper(depth)?;
         self.take_default();
-        match self.token()? {
+        let token = self.token()?;
+        self.skip_parts(token, deeper(depth)?)
+    }
+
+    /// Skips the rest of the value that began with `token`.
+    pub(super) fn skip_parts(&mut self, token: Token, depth: usize) -> Result<(), Error> {
+        match token {
             Token::Some | Token::Variant(_) => self.skip(depth)?,
             Token::Seq | Token::Map => {
                 while !self.take_end() {
+                    if token == Token::Map {
+                        self.origins += 1;
+                        self.skip(depth)?;
+                    }
                     self.skip(depth)?;
                 }
             }

@@ -2,8 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use super::format::{Token, hash};
+use super::format::Token;
+use super::hash::hash;
 use super::schema::{Compound, Id, Schema, Shape};
+use super::ser::encode_compactly;
 use super::value::Value;
 
 const BYTE: Shape = Shape::Integer {
@@ -163,12 +165,10 @@ pub(crate) fn forms(bytes: &[u8]) -> BTreeSet<u64> {
     fn add(value: &Value, place: u64, forms: &mut BTreeSet<u64>) {
         let form = value.token.form(place);
         forms.insert(form);
-        for (at, part) in value.elements().enumerate() {
-            add(
-                &part,
-                hash(&(form, (value.token == Token::Struct).then_some(at))),
-                forms,
-            );
+        for (at, part) in value.parts().enumerate() {
+            let place = hash(&(form, (value.token == Token::Struct).then_some(at)));
+            part.key.iter().for_each(|key| add(key, place, forms));
+            add(&part.value, place, forms);
         }
     }
     let mut forms = BTreeSet::new();
@@ -178,8 +178,22 @@ pub(crate) fn forms(bytes: &[u8]) -> BTreeSet<u64> {
     forms
 }
 
-/// Whether two encoded values have the same names and contents.
-pub(crate) fn is_equal(first: &[u8], second: &[u8]) -> bool {
-    let hash = |bytes| Value::parse(bytes).map(|it| it.unordered_hash());
-    hash(first) == hash(second)
+/// Returns `false` if `value` leaves out a field, or writes a variant with another position than its
+/// `layout` reads. Serde counts a variant with `skip` when it writes, but not when it reads.
+pub(crate) fn fits_layout<T: serde::Serialize>(value: &T, layout: &Schema) -> bool {
+    let has_moved = |&(at, of, name): &(u32, &str, &str)| {
+        let positions = layout.0.iter().filter_map(|shape| match shape {
+            Shape::Enum(it) if it.name == of => {
+                it.parts.iter().position(|it| share_a_name(&it.0, name))
+            }
+            _ => None,
+        });
+        // Several enums may have this name.
+        positions
+            .map(|it| it != at as usize)
+            .reduce(|all, it| all && it)
+            == Some(true)
+    };
+    !encode_compactly(value)
+        .is_ok_and(|it| !it.skipped.is_empty() || it.variants.iter().any(has_moved))
 }

@@ -6,7 +6,7 @@
 use std::collections::BTreeSet;
 
 use super::format::{Token, Writer, is_readable};
-use super::value::Value;
+use super::value::{Part, Value};
 
 /// How many fields are tried one by one. Each takes two decodings.
 const MAX_SINGLES: usize = 8;
@@ -26,26 +26,24 @@ pub(super) fn without_marked(bytes: &[u8]) -> impl Iterator<Item = Vec<u8>> {
         all.into_iter()
             .chain(singles)
             .map(move |(single, is_hidden)| {
-                let mut to = Writer::new(is_readable(bytes));
+                let mut to = Writer::new(is_readable(bytes), bytes.len());
                 write(&value, &|it| (Some(it) == single) == is_hidden, &mut to);
                 to.bytes
             })
     })
 }
 
-/// The field that has `part` as its name or its value, if that field is marked.
-fn marked_field<'a>(value: &Value<'a>, at: usize, part: &Value) -> Option<Field<'a>> {
-    if value.token == Token::Seq {
-        return part.is_default.then_some(("", at));
-    }
-    let is_marked = value.parts.get(at | 1)?.is_default;
-    is_marked.then(|| (value.parts[at & !1].name(), 0))
+/// The field that the part at this position is, if it is marked.
+fn marked_field<'a>(at: usize, part: &Part<'a>) -> Option<Field<'a>> {
+    let at = if part.key.is_some() { 0 } else { at };
+    part.value.is_default.then(|| (part.name(), at))
 }
 
 pub(super) fn find_marked<'a>(value: &Value<'a>, marked: &mut BTreeSet<Field<'a>>) {
-    for (at, part) in value.elements().enumerate() {
-        marked.extend(marked_field(value, at, &part));
-        find_marked(&part, marked);
+    for (at, part) in value.parts().enumerate() {
+        marked.extend(marked_field(at, &part));
+        part.key.iter().for_each(|key| find_marked(key, marked));
+        find_marked(&part.value, marked);
     }
 }
 
@@ -54,16 +52,15 @@ fn write<'a>(value: &Value<'a>, hides: &dyn Fn(Field<'a>) -> bool, to: &mut Writ
         to.mark_default();
     }
     to.token(value.token);
-    for (at, part) in value.elements().enumerate() {
-        match (
-            marked_field(value, at, &part).is_some_and(hides),
-            value.token,
-        ) {
-            (true, Token::Seq) => break,
-            (true, _) => {}
-            (false, Token::Struct) if at % 2 == 0 => to.name(part.name()),
-            (false, _) => write(&part, hides, to),
+    for (at, part) in value.parts().enumerate() {
+        match (marked_field(at, &part).is_some_and(hides), &part.key) {
+            (true, None) => break,
+            (true, Some(_)) => continue,
+            (false, None) => {}
+            (false, Some(_)) if value.token == Token::Struct => to.name(part.name()),
+            (false, Some(key)) => write(key, hides, to),
         }
+        write(&part.value, hides, to);
     }
     to.close(value.token);
 }

@@ -4,20 +4,24 @@
 //! |---|---|
 //! | `format` | the bytes |
 //! | `ser`, `de` | serde's view of them; decoding refuses data that it would have to drop |
-//! | `value` | an encoded value as a tree, and whether another one says the same |
-//! | `digest` | checksums that do not depend on the order of fields |
+//! | `hash` | a fast hash |
+//! | `value` | a view of an encoded value |
+//! | `compare` | whether two encoded values say the same |
+//! | `fingerprint` | checksums that do not depend on the order of fields |
 //! | `defaults` | finds the fields that an older program may ignore |
 //! | `marks` | hides such fields from a type that lacks them |
 //! | `origin` | what the bytes leave out about Rust types: list or set, field or key |
 //! | `schema`, `trace` | the part of a type that can be seen without a value |
-//! | `doubts` | what the schema of an absent member does not prove about a value |
+//! | `fit` | whether the schema of an absent member shows that it cannot read a value |
 //! | `layout` | whether a type would misread what another has stored by position |
 
+mod compare;
 mod de;
 mod defaults;
-mod digest;
-mod doubts;
+mod fingerprint;
+mod fit;
 mod format;
+mod hash;
 mod layout;
 mod marks;
 mod origin;
@@ -31,14 +35,21 @@ mod value;
 use std::fmt;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
+pub(crate) use compare::{same_reading, varies, without_sign_of_zero};
 pub(crate) use de::{decode, decode_leniently, decode_to_show, fits_first_decoder, read_back};
 pub(crate) use defaults::{Defaults, rewrite_defaults};
-pub(crate) use digest::digests_of_field;
-pub(crate) use doubts::{Doubt, allow_any_list_length, doubts, other_type};
-pub(crate) use layout::{forms, is_equal};
+pub(crate) use fingerprint::digests_of_field;
+pub(crate) use fit::misfit;
+pub(crate) use hash::{hash_bytes, mix};
+pub(crate) use layout::{fits_layout, forms};
 pub(crate) use schema::Schema;
 pub(crate) use ser::{Origins, encode, encode_compactly, encode_to_store, skips_fields};
-pub(crate) use value::{check_command_depth, same_reading, without_sign_of_zero};
+pub(crate) use value::{check_command_depth, is_equal};
+
+/// A hash of a value's names and contents, in any order.
+pub(crate) fn content_hash<T: serde::Serialize>(value: &T) -> Option<u64> {
+    value::unordered_hash(&encode(value).ok()?).ok()
+}
 
 /// Decodes a value as a `T`, and encodes it again. The result shows what this program has read:
 /// the value, and then a byte for the kind of each of its origins.
@@ -48,7 +59,7 @@ where
     T: serde::Serialize + serde::de::DeserializeOwned,
 {
     without_panic(|| {
-        let mut again = ser::encode_like(&decode::<T>(bytes)?, bytes)?;
+        let mut again = ser::encode_like(&decode::<T>(bytes)?, bytes, Origins::Record)?;
         again
             .bytes
             .extend(again.origins.iter().map(|it| it.kind as u8));
@@ -137,6 +148,17 @@ impl serde::de::Error for Error {
 
 fn unknown(kind: &str, name: &str) -> String {
     format!("the {kind} `{}` is unknown", printable(name))
+}
+
+/// Explains that `field` is `what` in only one of two programs.
+fn only_in_one(field: &str, what: &str) -> Error {
+    Error::new(match field {
+        "" => format!("a value is {what} in only one of the programs"),
+        _ => format!(
+            "`{}` is {what} in only one of the programs",
+            printable(field)
+        ),
+    })
 }
 
 /// A name may come from another node, so it is shortened and escaped.

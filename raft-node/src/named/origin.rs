@@ -6,57 +6,14 @@
 pub(super) const LIST: &str = "list";
 pub(super) const SET: &str = "set";
 pub(super) const NUMBER: &str = "number";
-pub(super) const STRING: &str = "String";
-
-/// Derived code has wrapped a function in a type.
-const WITH: &str = "with";
 
 /// These types are written like their contents.
 const WRAPPERS: [&str; 7] = ["Option", "Box", "Arc", "Cow", "RefCell", "Mutex", "RwLock"];
 
-/// The crates whose `Deserialize` returns an error for a value that it does not like.
-pub(super) const LIBRARIES: [&str; 12] = [
-    "alloc",
-    "bytes",
-    "chrono",
-    "core",
-    "jiff",
-    "rust_decimal",
-    "serde",
-    "serde_core",
-    "std",
-    "time",
-    "url",
-    "uuid",
-];
-
-/// The name by which two programs compare a scalar or a sequence. Unlike [`short_name`], it keeps
-/// the parameters, and the crate if that is one of the [`LIBRARIES`]. Any other crate may be the
-/// program itself, whose name can change.
-pub(super) fn announced_name(name: &str) -> String {
-    let short = short_name(name);
-    let mut names = name
-        .split(|it: char| !it.is_alphanumeric() && !"_:'".contains(it))
-        .filter(|path| !path.is_empty() && !path.starts_with('\''))
-        .filter(|path| !WRAPPERS.contains(&path.rsplit(':').next().unwrap_or(path)))
-        .map(|path| match path.split_once("::") {
-            // Types move between these three crates from one Rust release to the next.
-            Some((library, _))
-                if LIBRARIES.contains(&library) && !["alloc", "core", "std"].contains(&library) =>
-            {
-                format!("{library}::{}", short_name(path))
-            }
-            _ => short_name(path).to_owned(),
-        });
-    let Some(outer) = names.next().filter(|_| ![LIST, SET, WITH].contains(&short)) else {
-        return short.to_owned();
-    };
-    let parameters: Vec<String> = names.collect();
-    if parameters.is_empty() {
-        outer
-    } else {
-        format!("{outer}<{}>", parameters.join(", "))
-    }
+/// Whether a type that is read as the type `read` is a list, a set or a number.
+pub(super) fn known_kind<'a>(declared: &'a str, read: &str) -> Option<&'a str> {
+    let name = short_name(declared);
+    ([LIST, SET, NUMBER].contains(&name) && name == short_name(read)).then_some(name)
 }
 
 /// Shortens a result of [`std::any::type_name`]: no modules, parameters or pointers, and one name
@@ -73,8 +30,6 @@ fn short_name(name: &str) -> &str {
         "HashSet" | "BTreeSet" | "IndexSet" | "BinaryHeap" => SET,
         "u8" | "u16" | "u32" | "u64" | "u128" | "usize" | "f32" | "f64" | "i8" | "i16" | "i32"
         | "i64" | "i128" | "isize" => NUMBER,
-        "str" => STRING,
-        "" => WITH,
         last => last,
     }
 }
@@ -125,34 +80,11 @@ impl Kind {
 pub(crate) struct Origin {
     pub(super) kind: Kind,
     /// Tells Rust types apart within this process, and the variants of an enum with `tag`.
-    pub(super) type_hash: u32,
+    pub(super) type_hash: u16,
 }
 
 impl From<Kind> for Origin {
     fn from(kind: Kind) -> Self {
         Origin { kind, type_hash: 0 }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::announced_name;
-
-    #[test]
-    fn an_announced_name_keeps_parameters_and_libraries_but_no_modules_or_pointers() {
-        for (name, announced) in [
-            (
-                "core::option::Option<chrono::datetime::DateTime<chrono::offset::utc::Utc>>",
-                "chrono::DateTime<chrono::Utc>",
-            ),
-            ("jiff::civil::datetime::DateTime", "jiff::DateTime"),
-            ("shop::text::Bounded<64>", "Bounded<64>"),
-            ("core::net::ip_addr::IpAddr", "IpAddr"),
-            ("alloc::borrow::Cow<'_, str>", "String"),
-            ("alloc::boxed::Box<[shop::Item]>", "list"),
-            ("()", "()"),
-        ] {
-            assert_eq!(announced_name(name), announced);
-        }
     }
 }

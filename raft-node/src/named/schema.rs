@@ -5,14 +5,11 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Serialize};
 
 use super::format::Token;
-use super::origin::{LIST, SET};
-use super::value::{Value, only_in_one};
+use super::only_in_one;
+use super::origin::{LIST, NUMBER, SET};
 
 /// The name of the shape that lists the Rust types of the others.
 const TYPE_NAMES: &str = "#types";
-
-/// Takes the place of a Rust type for a struct that may require more fields than are known.
-pub(super) const MAY_REQUIRE_MORE: &str = "struct";
 
 /// The position of a [`Shape`] in its schema.
 pub(super) type Id = usize;
@@ -49,18 +46,25 @@ pub(super) enum Shape {
 }
 
 impl Shape {
-    /// The shape for the element of `value` at this position, if the type has a place for it.
-    pub(super) fn part(&self, value: &Value, at: usize) -> Option<Id> {
-        match (self, value.token) {
+    /// The shape for the part with this position and key, in a value that begins with `token`, if
+    /// the type has a place for it.
+    pub(super) fn part(&self, token: Token, at: usize, key: &str) -> Option<Id> {
+        match (self, token) {
             // No schema has this id, so it is opaque too.
             (Shape::Opaque, _) => Some(Id::MAX),
-            (Shape::Map(key, _), _) if at.is_multiple_of(2) => Some(*key),
             (Shape::Option(id) | Shape::Seq(id) | Shape::Map(_, id), _) => Some(*id),
             (Shape::Tuple(ids), _) => ids.get(at).copied(),
-            (Shape::Struct(fields), Token::Struct | Token::Map) => {
-                fields.get(value.parts[at & !1].name())
-            }
+            (Shape::Struct(fields), Token::Struct | Token::Map) => fields.get(key),
             (Shape::Enum(variants), Token::Variant(name)) => variants.get(name),
+            _ => None,
+        }
+    }
+
+    /// The shape for the keys of a map, if the type has a place for them.
+    pub(super) fn key(&self) -> Option<Id> {
+        match self {
+            Shape::Opaque => Some(Id::MAX),
+            Shape::Map(key, _) => Some(*key),
             _ => None,
         }
     }
@@ -102,7 +106,7 @@ impl Schema {
         self.0.get(self.resolve(id)).unwrap_or(&Shape::Opaque)
     }
 
-    /// Adds the Rust types of scalars and sequences, sorted by id, in a shape that nothing refers to.
+    /// Says which shapes are lists, sets and numbers, sorted by id, in a shape that nothing refers to.
     pub(super) fn with_type_names(mut self, parts: Vec<(String, Id)>) -> Self {
         self.0.push(Shape::Struct(Compound {
             name: TYPE_NAMES.to_owned(),
@@ -119,13 +123,19 @@ impl Schema {
         })
     }
 
-    /// The [name](super::origin::announced_name) of a scalar's or a sequence's Rust type.
+    /// The [kind](super::origin::known_kind) of a Rust type. Earlier releases have other names too.
     pub(super) fn type_name(&self, id: Id) -> Option<&str> {
         let names = self.type_names()?;
         let at = names
             .binary_search_by_key(&self.resolve(id), |it| it.1)
             .ok()?;
         Some(&names[at].0)
+    }
+
+    /// Whether one of two shapes is a list, and the other a set.
+    pub(super) fn is_set_in_one(&self, ours: Id, other: &Schema, theirs: Id) -> bool {
+        let names = self.type_name(ours).zip(other.type_name(theirs));
+        matches!(names, Some((LIST, SET) | (SET, LIST)))
     }
 
     /// Names a field that is a list in one type and a set in the other. Each reads the other's data
@@ -136,9 +146,7 @@ impl Schema {
             if !seen.insert((ours, theirs)) {
                 continue;
             }
-            if let Some((LIST, SET) | (SET, LIST)) =
-                self.type_name(ours).zip(other.type_name(theirs))
-            {
+            if self.is_set_in_one(ours, other, theirs) {
                 return Some(only_in_one(field, "a set").to_string());
             }
             match (self.shape(ours), other.shape(theirs)) {
@@ -165,7 +173,9 @@ impl Schema {
 
     /// Whether any part of the type is unknown.
     pub(crate) fn has_gaps(&self) -> bool {
-        self.0.contains(&Shape::Opaque)
+        // An `f32` is announced as an opaque number.
+        let is_gap = |(id, shape)| shape == &Shape::Opaque && self.type_name(id) != Some(NUMBER);
+        self.0.iter().enumerate().any(is_gap)
     }
 
     /// Adds a label, in a shape that nothing refers to. So releases that know no labels keep it.

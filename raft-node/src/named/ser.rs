@@ -11,9 +11,13 @@ use std::panic::Location;
 use serde::de::DeserializeOwned;
 use serde::ser::{self, Serialize};
 
-use super::format::{Token, Writer, hash, is_readable};
+use super::format::{Token, Writer, is_readable};
+use super::hash::hash;
 use super::origin::{Kind, Origin};
 use super::{Error, read_back};
+
+/// Room for most commands, in bytes.
+const SMALL: usize = 128;
 
 pub(crate) fn encode<T: Serialize + ?Sized>(value: &T) -> Result<Vec<u8>, Error> {
     Ok(encode_compactly(value)?.bytes)
@@ -21,7 +25,7 @@ pub(crate) fn encode<T: Serialize + ?Sized>(value: &T) -> Result<Vec<u8>, Error>
 
 /// Encodes a value whose type can read its compact form.
 pub(crate) fn encode_compactly<T: Serialize + ?Sized>(value: &T) -> Result<Encoded, Error> {
-    Encoder::new(false, Origins::Skip).run(value)
+    Encoder::new(false, Origins::Skip, SMALL).run(value)
 }
 
 /// Encodes a value in the form that its type can read.
@@ -32,10 +36,11 @@ pub(crate) fn encode_to_store<T: Serialize + DeserializeOwned>(
     value: &T,
     origins: Origins,
 ) -> Result<Encoded, Error> {
-    let compact = Encoder::new(false, origins).run(value)?;
+    let compact = Encoder::new(false, origins, SMALL).run(value)?;
     let is_misread = || read_back::<T>(&compact.bytes, compact.callers).is_err();
     if compact.has_two_forms && is_misread() {
-        return Encoder::new(true, origins).run(value);
+        drop(compact);
+        return Encoder::new(true, origins, SMALL).run(value);
     }
     Ok(compact)
 }
@@ -45,9 +50,13 @@ pub(crate) fn skips_fields<T: Serialize>(value: &T) -> bool {
     encode_compactly(value).is_ok_and(|it| !it.skipped.is_empty())
 }
 
-/// Encodes a value with its origins, in the same form, compact or human-readable, as `model`.
-pub(super) fn encode_like<T: Serialize>(value: &T, model: &[u8]) -> Result<Encoded, Error> {
-    Encoder::new(is_readable(model), Origins::Record).run(value)
+/// Encodes a value in the same form, compact or human-readable, as `model`.
+pub(super) fn encode_like<T: Serialize>(
+    value: &T,
+    model: &[u8],
+    origins: Origins,
+) -> Result<Encoded, Error> {
+    Encoder::new(is_readable(model), origins, model.len()).run(value)
 }
 
 /// Whether to fill [`Encoded::origins`].
@@ -65,6 +74,8 @@ pub(crate) struct Encoded {
     pub(crate) callers: u64,
     /// The fields that `skip_serializing_if` has left out.
     pub(super) skipped: Vec<Name>,
+    /// The variants in the value.
+    pub(super) variants: Vec<Variant>,
     /// Whether a type has asked if it should write its human-readable form.
     has_two_forms: bool,
 }
@@ -74,6 +85,7 @@ struct Encoder {
     is_readable: bool,
     has_two_forms: Cell<bool>,
     skipped: Vec<Name>,
+    variants: Vec<Variant>,
     origins: Option<Vec<Origin>>,
     callers: u64,
     /// The line of code that has written the last token.
@@ -85,22 +97,26 @@ struct Encoder {
 type Done = Result<(), Error>;
 type Name = &'static str;
 
+/// The position that a variant writes, the name of its enum, and its own.
+type Variant = (u32, Name, Name);
+
 /// No state owns a value of an unsized type, so it is the name of a field or a variant.
 fn is_name<T: ?Sized>() -> bool {
     type_name::<T>() == type_name::<str>()
 }
 
-fn short_hash(value: &impl std::hash::Hash) -> u32 {
-    (hash(value) >> 32) as u32
+fn short_hash(value: &impl std::hash::Hash) -> u16 {
+    (hash(value) >> 48) as u16
 }
 
 impl Encoder {
-    fn new(is_readable: bool, origins: Origins) -> Self {
+    fn new(is_readable: bool, origins: Origins, capacity: usize) -> Self {
         Encoder {
-            to: Writer::new(is_readable),
+            to: Writer::new(is_readable, capacity),
             is_readable,
             has_two_forms: Cell::new(false),
             skipped: Vec::new(),
+            variants: Vec::new(),
             origins: (origins == Origins::Record).then(Vec::new),
             callers: 0,
             caller: Location::caller(),
@@ -110,9 +126,12 @@ impl Encoder {
 
     fn run<T: Serialize + ?Sized>(mut self, value: &T) -> Result<Encoded, Error> {
         self.part(value)?;
+        let mut origins = self.origins.unwrap_or_default();
+        origins.shrink_to(SMALL);
         Ok(Encoded {
-            bytes: self.to.bytes,
-            origins: self.origins.unwrap_or_default(),
+            bytes: self.to.finish(),
+            origins,
+            variants: self.variants,
             callers: self.callers,
             skipped: self.skipped,
             has_two_forms: self.has_two_forms.get(),
@@ -147,6 +166,14 @@ impl Encoder {
     fn put(&mut self, token: Token<'static>) -> &mut Self {
         self.to.token(token);
         self.count("")
+    }
+
+    #[track_caller]
+    fn variant(&mut self, variant: Variant) -> &mut Self {
+        if !self.variants.contains(&variant) {
+            self.variants.push(variant);
+        }
+        self.put(Token::Variant(variant.2))
     }
 
     /// Begins a sequence, a map or a struct.
@@ -275,8 +302,8 @@ impl ser::Serializer for &mut Encoder {
     }
 
     #[track_caller]
-    fn serialize_unit_variant(self, _: Name, _: u32, variant: Name) -> Done {
-        self.put(Token::Variant(variant)).serialize_unit()
+    fn serialize_unit_variant(self, of: Name, at: u32, variant: Name) -> Done {
+        self.variant((at, of, variant)).serialize_unit()
     }
 
     #[track_caller]
@@ -287,12 +314,12 @@ impl ser::Serializer for &mut Encoder {
     #[track_caller]
     fn serialize_newtype_variant<T: Serialize + ?Sized>(
         self,
-        _: Name,
-        _: u32,
+        of: Name,
+        at: u32,
         variant: Name,
         value: &T,
     ) -> Done {
-        self.put(Token::Variant(variant)).part(value)
+        self.variant((at, of, variant)).part(value)
     }
 
     #[track_caller]
@@ -311,9 +338,15 @@ impl ser::Serializer for &mut Encoder {
     }
 
     #[track_caller]
-    fn serialize_tuple_variant(self, _: Name, _: u32, name: Name, _: usize) -> Result<Self, Error> {
+    fn serialize_tuple_variant(
+        self,
+        of: Name,
+        at: u32,
+        name: Name,
+        _: usize,
+    ) -> Result<Self, Error> {
         Ok(self
-            .put(Token::Variant(name))
+            .variant((at, of, name))
             .open(Token::Seq, Kind::Tuple, name))
     }
 
@@ -330,13 +363,13 @@ impl ser::Serializer for &mut Encoder {
     #[track_caller]
     fn serialize_struct_variant(
         self,
-        _: Name,
-        _: u32,
+        of: Name,
+        at: u32,
         name: Name,
         _: usize,
     ) -> Result<Self, Error> {
         Ok(self
-            .put(Token::Variant(name))
+            .variant((at, of, name))
             .open(Token::Struct, Kind::Other, name))
     }
 

@@ -1,15 +1,16 @@
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::net::IpAddr;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
 use serde::{Deserialize, Serialize};
+use serde_json::json;
 
 use super::*;
 
 fn check(bytes: &[u8], schema: &Schema) -> Result<(), String> {
-    doubts(bytes, schema).pop().map_or(Ok(()), |it| Err(it.why))
+    misfit(bytes, &Schema::default(), schema).map_or(Ok(()), Err)
 }
 
 fn rewrite<T: Serialize + serde::de::DeserializeOwned>(
@@ -63,9 +64,9 @@ proptest! {
         let _ = (decode_leniently::<Tree>(&bytes), check(&bytes, &schema));
         let _ = (rewrite::<Tree>(&bytes, &schema, Defaults::Mark), forms(&bytes));
         let _ = digests_of_field(&bytes, "text").map(Iterator::count);
-        let _ = (reread::<serde_json::Value>(&bytes), same_reading(&intact, &intact, &bytes));
-        let _ = (marks::without_marked(&bytes).count(), other_type(&bytes, &schema, &schema));
-        prop_assert_eq!(other_type(&intact, &schema, &schema), None);
+        let _ = (reread::<serde_json::Value>(&bytes), same_reading(&intact, reread::<Tree>, &bytes));
+        let _ = (marks::without_marked(&bytes).count(), is_equal(&intact, &bytes));
+        prop_assert_eq!(misfit(&bytes, &schema, &schema), None);
     }
 }
 
@@ -94,7 +95,7 @@ fn deep_nesting_is_refused() {
             .to_string()
             .contains("nested")
     );
-    assert!(check(&bytes, &Schema::of::<Tree>()).is_err());
+    assert!(value::Value::parse(&bytes).is_err() && value::unordered_hash(&bytes).is_err());
 }
 
 #[derive(Debug, PartialEq, Serialize, Deserialize)]
@@ -293,9 +294,6 @@ fn no_placeholder_reaches_the_code_of_the_user() {
     assert!(Schema::layout_of::<(Picky, bool)>().has_gaps());
     assert!(!Schema::of::<(Id, Old, IpAddr, HashMap<Picky, Old>, bool)>().has_gaps());
     assert_eq!(CONVERSIONS.load(Ordering::Relaxed), 0);
-
-    let schema = Schema::of::<(Picky, Old)>();
-    assert!(check(&encode(&("a", New::Cancel(1))).unwrap(), &schema).is_err());
 }
 
 #[test]
@@ -411,13 +409,58 @@ fn an_output_that_would_come_back_as_another_variant_is_not_remembered() {
 }
 
 #[test]
-fn in_a_hidden_type_the_length_counts_only_for_a_tuple() {
-    fn forms<T: Serialize + serde::de::DeserializeOwned>(value: &T) -> Vec<u64> {
-        let bytes = encode(value).unwrap();
-        let mut found = doubts(&bytes, &Schema::default());
-        allow_any_list_length(&mut found, &reread::<T>(&bytes).unwrap());
-        found.iter().map(|it| it.form).collect()
+#[expect(dead_code, reason = "only the schemas are used")]
+fn a_schema_objects_only_to_what_it_shows() {
+    #[derive(Deserialize)]
+    struct Aliased {
+        #[serde(alias = "name")]
+        title: String,
     }
-    assert_eq!(forms(&vec![1, 2]), forms(&vec![1, 2, 3]));
-    assert_ne!(forms(&(1, 2)), forms(&(1, 2, 3)));
+    #[derive(Deserialize)]
+    struct Longer(u8, u8, #[serde(default)] u8);
+    #[derive(Serialize, Deserialize)]
+    #[serde(tag = "kind")]
+    struct Tagged<T> {
+        count: T,
+    }
+    fn objects<Ours, Theirs>(value: &Ours) -> bool
+    where
+        Ours: Serialize + serde::de::DeserializeOwned,
+        Theirs: serde::de::DeserializeOwned,
+    {
+        let (ours, theirs) = (Schema::of::<Ours>(), Schema::of::<Theirs>());
+        misfit(&encode(value).unwrap(), &ours, &theirs).is_some()
+    }
+    let name = String::new();
+    assert!(!objects::<_, Picky>(&name));
+    assert!(!objects::<_, Aliased>(&OldJob { name }));
+    assert!(!objects::<_, Longer>(&(1, 2)));
+    assert!(objects::<_, (u8, u8)>(&(1, 2, 3)));
+    assert!(!objects::<_, Tagged<u8>>(&Tagged { count: 255 }));
+    assert!(objects::<_, Tagged<u8>>(&Tagged { count: 256 }));
+    assert!(!objects::<_, f32>(&0.5) && objects::<_, f32>(&0.1));
+    assert!(objects::<_, BTreeSet<u8>>(&vec![2, 1]));
+}
+
+#[test]
+fn a_large_set_whose_elements_have_changed_is_read_only_if_nothing_is_dropped() {
+    #[derive(PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+    #[serde(tag = "kind")]
+    enum Hidden {
+        Grant {
+            user: u8,
+            #[serde(default)]
+            scope: u8,
+        },
+    }
+    let stored = |odd: Option<u8>| {
+        let grants = (0..100).rev().map(|user| match odd {
+            Some(odd) if odd == user => json!({"kind": "Grant", "user": user, "note": "new"}),
+            _ => json!({"kind": "Grant", "user": user}),
+        });
+        encode(&grants.collect::<Vec<_>>()).unwrap()
+    };
+    let read = |odd| decode::<BTreeSet<Hidden>>(&stored(odd)).map(|it| it.len());
+    assert_eq!(read(None), Ok(100));
+    assert!((0..100).all(|odd| read(Some(odd)).is_err()));
 }

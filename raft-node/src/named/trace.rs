@@ -15,15 +15,31 @@ use serde::de::value::BorrowedStrDeserializer;
 use serde::de::{self, DeserializeOwned, DeserializeSeed, Visitor};
 
 use super::Error;
-use super::format::hash;
-use super::origin::{LIBRARIES, announced_name};
-use super::schema::{Compound, Id, MAY_REQUIRE_MORE, Schema, Shape};
+use super::hash::hash;
+use super::origin::known_kind;
+use super::schema::{Compound, Id, Schema, Shape};
 
 type Name = &'static str;
 
 /// Limits for types that contain themselves, and for the size of a schema in the log.
 const MAX_DEPTH: usize = 48;
 const MAX_SHAPES: usize = 16_384;
+
+/// The crates whose `Deserialize` returns an error for a value that it does not like.
+const LIBRARIES: [&str; 12] = [
+    "alloc",
+    "bytes",
+    "chrono",
+    "core",
+    "jiff",
+    "rust_decimal",
+    "serde",
+    "serde_core",
+    "std",
+    "time",
+    "url",
+    "uuid",
+];
 
 /// The placeholder for a text, by a part of the name of the type that parses it.
 const TEXTS: [(&str, &str); 9] = [
@@ -77,8 +93,6 @@ struct Run<'r> {
     chosen: Cell<u64>,
     /// If set, the struct at the end of the path gets these fields, to see what it still misses.
     offer: Option<&'r [Name]>,
-    /// Whether the offered fields were enough.
-    is_satisfied: Cell<bool>,
 }
 
 impl Schema {
@@ -130,7 +144,6 @@ impl Tracer {
             types: Cell::default(),
             chosen: Cell::new(0),
             offer,
-            is_satisfied: Cell::new(false),
         };
         let error = (self.run)(Probe {
             run: &run,
@@ -150,12 +163,10 @@ impl Tracer {
             .map(|it| (it.found.take(), it.types.get()))
             .unwrap_or_default();
         let id = self.shapes.len();
-        if let Some((Request::Leaf(_) | Request::Seq, _)) = found {
-            let name = match (announced_name(types.0), announced_name(types.1)) {
-                (declared, read) if declared == read => declared,
-                (declared, read) => format!("{declared}({read})"),
-            };
-            self.type_names.push((name, id));
+        if let Some((Request::Leaf(_) | Request::Seq, _)) = found
+            && let Some(kind) = known_kind(types.0, types.1)
+        {
+            self.type_names.push((kind.to_owned(), id));
         }
         let (request, identity) = found.unwrap_or((Request::Leaf(Shape::Opaque), None));
         if let Some(identity) = identity {
@@ -190,7 +201,7 @@ impl Tracer {
                 Shape::Tuple((0..length).map(|at| self.part(at, label)).collect())
             }
             Request::Struct(name, fields) => Shape::Struct(Compound {
-                required: self.required(id, fields.len()),
+                required: self.required(fields.len()),
                 ..self.parts(if name.is_empty() { label } else { name }, fields)
             }),
             Request::Enum(name, variants) => Shape::Enum(self.parts(name, variants)),
@@ -229,19 +240,13 @@ impl Tracer {
     }
 
     /// The fields without a default, of the struct at the end of the path.
-    fn required(&mut self, id: Id, fields: usize) -> Vec<String> {
+    fn required(&self, fields: usize) -> Vec<String> {
         let mut required = Vec::new();
         while !self.is_layout
             && required.len() < fields
             && let Some(missing) = self.attempt(Some(&required)).1.and_then(|it| it.missing)
         {
             required.push(missing);
-        }
-        if !self.is_layout
-            && required.len() < fields
-            && !self.attempt(Some(&required)).0.is_satisfied.get()
-        {
-            self.type_names.push((MAY_REQUIRE_MORE.to_owned(), id));
         }
         required.into_iter().map(str::to_owned).collect()
     }
@@ -462,7 +467,6 @@ impl<'a> de::Deserializer<'a> for Probe<'_> {
                 return Err(stop());
             };
             to.visit_map(with_fields(Probe { trust, ..self }, offer, None))?;
-            self.run.is_satisfied.set(true);
             return Err(stop());
         }
         // The variants of an enum have no name here, and their visitors all have the same one.

@@ -20,6 +20,7 @@ use super::run::Opened;
 use crate::core::{Core, Settings};
 use crate::disk::{Lock, RealDirectory};
 use crate::machine::Machine;
+use crate::machine::encoding::label_of;
 use crate::replica::Member;
 use crate::store::charter::{Ballots, Charter};
 use crate::store::open::{OpenStores, Stores};
@@ -283,9 +284,10 @@ impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
         };
         let Recovered {
             disk_writer,
-            replica,
+            mut replica,
             start,
         } = recovered.map_err(unusable)?;
+        replica.label = Some(label_of::<M>(build));
         local.versions.set_current(replica.version());
         let applying = Applying::new(replica, saved.identity, start.keeps_state, self.saves);
         let settings = Settings {

@@ -23,7 +23,7 @@ use super::Member;
 use super::admissions::{self, Admissions};
 use super::programs::{Programs, StoredPrograms};
 use super::sessions::{LostOutputs, Sessions};
-use crate::machine::encoding::{incompatible, misfit};
+use crate::machine::encoding::{incompatible, misfit, reads_back};
 use crate::{codec, named};
 
 /// Starts the second format. The first format has the number of members in this place.
@@ -101,7 +101,7 @@ impl<O: Clone + Serialize + DeserializeOwned> ClusterState<O> {
         let mut bytes = Vec::new();
         named::skips_fields(&self.sessions)
             || codec::write(&self.sessions, &mut bytes).is_err()
-            || codec::verify::<Sessions<O>>(&bytes).is_err()
+            || !reads_back(&self.sessions, &bytes, |it| codec::verify(it).ok())
     }
 
     pub(super) fn write_with_names(&self, to: &mut dyn Write) -> io::Result<()> {

@@ -7,6 +7,7 @@ use raft_kernel::{Entry, Payload};
 
 use super::{Encoding, Envelope, Replica};
 use crate::context::{Context, from_micros};
+use crate::digest::DigestRules;
 use crate::machine::Machine;
 use crate::machine::encoding::{self, KEEP_POSITIONS, RUN_THE_WRITER};
 
@@ -21,8 +22,12 @@ pub(crate) enum Transition {
     Other,
 }
 
-/// The largest state that is hashed to learn whether a retry has changed it, in values.
-const MAX_RETRY_CHECK: usize = 10_000;
+/// How to learn whether a retry has changed the state. A set that is left alone keeps its order.
+const RETRY_CHECK: DigestRules = DigestRules {
+    is_named: true,
+    is_ordered: true,
+    max_values: 10_000,
+};
 
 impl<M: Machine> Replica<M> {
     /// Gives the command of the current entry to the state machine, or says why it is unreadable.
@@ -81,9 +86,9 @@ impl<M: Machine> Replica<M> {
             return Transition::Command(context);
         }
         // A retry is not applied, but its time can still make something expire.
-        let before = self.digest(MAX_RETRY_CHECK);
+        let before = self.machine.state_digest(RETRY_CHECK);
         self.machine.before_apply(&context);
-        if before.is_some() && before == self.digest(MAX_RETRY_CHECK) {
+        if before.is_some() && before == self.machine.state_digest(RETRY_CHECK) {
             Transition::Unchanged
         } else {
             Transition::Other

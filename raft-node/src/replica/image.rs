@@ -44,9 +44,11 @@ impl<M: Machine> Replica<M> {
     }
 
     fn machine_image(&self) -> io::Result<Image> {
+        let mut programs = self.cluster.programs.distinct();
+        programs.retain(|it| self.label.is_none() || it.label() != self.label);
         self.machine.image_for(&Readers {
             is_named: self.cluster.is_named,
-            programs: self.cluster.programs.distinct(),
+            programs,
             defaults: self.cluster.programs.defaults(),
         })
     }
@@ -103,18 +105,16 @@ impl<M: Machine> Replica<M> {
         conf_state: ConfState,
         from: &mut dyn Read,
     ) -> io::Result<Self> {
-        let cluster = ClusterState::read(from, &M::CLUSTER_VERSIONS);
-        if let Some(why) = &self.misreads
-            && !cluster.as_ref().is_ok_and(|cluster| cluster.is_named)
-        {
+        let cluster = ClusterState::read(from, &M::CLUSTER_VERSIONS)?;
+        if let Some(why) = self.misreads.as_ref().filter(|_| !cluster.is_named) {
             return Err(incompatible(why));
         }
-        let cluster = cluster?;
         self.machine.set_cluster_version(cluster.version);
         let machine = self.machine.restore_over(from)?;
         Self::check_end(from)?;
         let mut replica = Replica::with(machine, cluster, conf_state, applied);
         (replica.misreads, replica.observer) = (self.misreads, self.observer);
+        replica.label = self.label;
         Ok(replica)
     }
 }

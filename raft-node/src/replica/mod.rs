@@ -47,6 +47,8 @@ pub(crate) struct Replica<M: Machine> {
     /// Why this program must not read anything that is stored by position, if it must not.
     pub(crate) misreads: Option<String>,
     pub(crate) observer: Option<Observer<M::Command>>,
+    /// The label with which this program announces its types.
+    pub(crate) label: Option<u64>,
     pub(crate) trial: Trial,
     /// The commands that [`is_quick`](Replica::is_quick) has decoded, with their indexes.
     decoded: VecDeque<(Index, M::Command)>,
@@ -108,6 +110,7 @@ impl<M: Machine> Replica<M> {
             commands: 0,
             misreads: None,
             observer: None,
+            label: None,
             trial: Trial::default(),
             decoded: VecDeque::new(),
             is_followed: false,
@@ -231,12 +234,11 @@ impl<M: Machine> Replica<M> {
         }
     }
 
-    /// Summarizes the state machine, unless it has more than `max_values` values.
-    pub(crate) fn digest(&self, max_values: usize) -> Option<Digest> {
-        let is_named = self.cluster.is_named;
+    /// Summarizes the state machine.
+    pub(crate) fn digest(&self) -> Option<Digest> {
         self.machine.state_digest(DigestRules {
-            is_named,
-            max_values,
+            is_named: self.cluster.is_named,
+            ..DigestRules::default()
         })
     }
 

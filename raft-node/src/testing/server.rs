@@ -7,7 +7,7 @@ use raft_kernel::{AppendWork, ConfState, Error as EngineError, Index, Message, N
 
 use crate::core::{Apply, Core, ReadyReads, Settings, SnapshotWork, Unneeded};
 use crate::machine::Machine;
-use crate::machine::encoding::Incompatible;
+use crate::machine::encoding::{Incompatible, label_of};
 use crate::replica::Member;
 use crate::stop::{StopKind, StopReason};
 use crate::store::{
@@ -178,9 +178,10 @@ impl<M: Machine> Server<M> {
         );
         let Recovered {
             disk_writer,
-            replica,
+            mut replica,
             start,
         } = recovered?;
+        replica.label = Some(label_of::<M>(0));
         let applying = Applying::new(replica, saved.identity, start.keeps_state, RULES);
         let settings = Settings {
             seed,

@@ -8,7 +8,6 @@ mod host;
 mod states;
 mod upgrades;
 
-use std::any::TypeId;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::fmt;
 use std::path::Path;
@@ -59,8 +58,9 @@ const START: u64 = 946_684_800;
 /// # Ok::<(), raft_node::testing::NodeFailed>(())
 /// ```
 ///
-/// The states of a [`StateMachine`](crate::StateMachine) are compared after every entry. The step
-/// in which a node [diverges](crate::divergence) fails, and names the entry.
+/// The states of a [`StateMachine`](crate::StateMachine) are compared after every entry while they
+/// are small, and less often as they grow. The step that finds a [divergence](crate::divergence)
+/// fails, and names the entries since the last comparison.
 ///
 /// To test a rolling upgrade, name a second program, `New`. All nodes start with `M`, and
 /// [`upgrade`](SteppedCluster::upgrade) switches one of them.
@@ -164,12 +164,11 @@ impl<M: Machine, New: Machine> SteppedCluster<M, New> {
         cluster.tick(1)?;
         cluster.settle()?;
         cluster.step = 0;
-        cluster.states = Some(States::default());
+        cluster.states = Some(States::after(cluster.last_applied()));
         Ok(cluster)
     }
 
-    /// Stops comparing the nodes' states, which takes one pass over the state for each entry on each
-    /// node. Use this for a large state, or to demonstrate a divergence.
+    /// Stops comparing the nodes' states, for example to demonstrate a divergence.
     pub fn ignore_divergence(&mut self) {
         self.states = None;
     }
@@ -311,24 +310,19 @@ impl<M: Machine, New: Machine> SteppedCluster<M, New> {
     /// clients.
     pub fn apply(&mut self, node: NodeId) -> Done {
         self.step += 1;
-        let mut trail = self.states.as_ref().map(|_| Vec::new());
-        with!(self, node, |running| {
+        let mut trail = self.lend_trail();
+        let applied = with!(self, node, |running| {
             running.applying.sampler.trail = trail.take();
-            while !running.to_apply.is_empty() {
-                running.apply_next()?;
+            let mut applied = Ok(());
+            while applied.is_ok() && !running.to_apply.is_empty() {
+                applied = running.apply_next().map(drop);
             }
             trail = running.applying.sampler.trail.take();
-            running.maintain()?;
-            Ok(())
-        })?;
-        let program = match self.host(node)? {
-            Host::Old(_) => TypeId::of::<M>(),
-            Host::New(_) => TypeId::of::<New>(),
-        };
-        match (&mut self.states, trail) {
-            (Some(states), Some(trail)) => states.check(node, program, trail),
-            _ => Ok(()),
-        }
+            applied?;
+            running.maintain().map(drop)
+        });
+        let compared = self.compare(node, trail);
+        applied.and(compared)
     }
 
     /// Makes a node apply its committed entries and take a snapshot, and returns the state machine
@@ -371,7 +365,7 @@ impl<M: Machine, New: Machine> SteppedCluster<M, New> {
             if let Some(id) = next {
                 self.apply(id)?;
             } else if self.deliver()?.is_none() {
-                return Ok(());
+                return self.compare_at_rest();
             }
         }
     }

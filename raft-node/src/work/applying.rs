@@ -8,7 +8,7 @@ use raft_kernel::{ApplyWork, Entry, EntryId, Index};
 
 use super::imaging::Twin;
 use super::recovery::restore;
-use super::{Feed, Sample, Sampler, SnapshotImage};
+use super::{Feed, Sample, Sampler, SnapshotImage, Trail};
 use crate::core::{Apply, ReadyReads};
 use crate::counters::Tally;
 use crate::disk;
@@ -189,6 +189,11 @@ impl<M: Machine, R> Applying<M, R> {
     /// Asks for the digest of the state at `index`.
     pub(crate) fn sample(&mut self, index: Index) -> Sample {
         self.sampler.request(index, &self.replica)
+    }
+
+    /// Adds the digest of the current state to `trail`, if it is wanted there.
+    pub(crate) fn visit(&self, trail: &mut Trail) {
+        trail.visit(&self.replica);
     }
 
     /// Whether reads are waiting, or whether the state is due to be saved or written as a snapshot.

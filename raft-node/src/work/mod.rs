@@ -18,7 +18,7 @@ pub(crate) use disk_writer::DiskWriter;
 pub(crate) use feed::{Feed, Gap, Queue, lock};
 pub(crate) use imaging::{Made, SnapshotImage};
 pub(crate) use recovery::{Open, Recovered, recover};
-pub(crate) use sampler::{Sample, Sampler};
+pub(crate) use sampler::{Sample, Sampler, Trail};
 pub use sync_times::SyncTimes;
 pub use upkeep::Failures;
 pub(crate) use upkeep::{Backoff, Chore, Upkeep};

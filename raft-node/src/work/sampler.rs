@@ -1,5 +1,6 @@
 //! Takes digests of the state at the entries at which members compare it.
 
+use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
 use raft_kernel::{Entry, Index};
@@ -26,8 +27,36 @@ pub(crate) enum Sample {
 pub(crate) struct Sampler {
     /// The entry of the latest request, and the answer so far.
     request: Option<(Index, Sample)>,
-    /// Collects a digest after every entry while it is present. For tests.
-    pub(crate) trail: Option<Vec<(Index, Digest)>>,
+    /// For tests.
+    pub(crate) trail: Option<Trail>,
+}
+
+/// Collects the digests of all nodes of a test, after as many entries as its credit allows.
+#[derive(Default)]
+pub(crate) struct Trail {
+    /// The number of values that may still be hashed.
+    pub(crate) credit: i64,
+    /// The entries at which the states are compared. The first node to apply an entry decides.
+    pub(crate) entries: BTreeSet<Index>,
+    pub(crate) digests: Vec<(Index, Digest)>,
+}
+
+impl Trail {
+    /// Whether there is credit for comparing the states at a further entry.
+    pub(crate) fn can_add(&self, index: Index) -> bool {
+        self.credit > 0 && self.entries.last().is_none_or(|last| *last < index)
+    }
+
+    pub(super) fn visit<M: Machine>(&mut self, replica: &Replica<M>) {
+        let index = replica.applied().index;
+        if (self.can_add(index) || self.entries.contains(&index))
+            && let Some(digest) = replica.digest()
+        {
+            self.credit -= i64::try_from(digest.values).unwrap_or_default();
+            self.entries.insert(index);
+            self.digests.push((index, digest));
+        }
+    }
 }
 
 impl Sampler {
@@ -49,8 +78,7 @@ impl Sampler {
             advance(sample, *index, replica);
         }
         if let Some(trail) = &mut self.trail {
-            let digest = replica.digest(usize::MAX);
-            trail.extend(digest.map(|digest| (replica.applied().index, digest)));
+            trail.visit(replica);
         }
     }
 }
@@ -62,7 +90,7 @@ fn advance<M: Machine>(sample: &mut Sample, index: Index, replica: &Replica<M>) 
     }
     *sample = if applied == index {
         let began = Instant::now();
-        let digest = replica.digest(usize::MAX);
+        let digest = replica.digest();
         digest.map_or(Sample::Unavailable, |it| Sample::Taken(it, began.elapsed()))
     } else {
         Sample::Missed

@@ -1,5 +1,6 @@
 //! Members notice when their states differ, and only then.
 
+use std::cell::Cell;
 use std::collections::{HashMap, HashSet};
 
 use harness::{TIMEOUT, poll};
@@ -34,7 +35,7 @@ struct Extended {
 #[derive(Default, Serialize, Deserialize)]
 struct Hall<const PRICE: u32, E = Plain> {
     rows: HashMap<u32, (HashSet<u32>, E)>,
-    listed: Vec<u32>,
+    listed: Vec<(u32, u32)>,
     takings: u32,
 }
 
@@ -51,7 +52,7 @@ where
         let seats: HashSet<u32> = (0..30).collect();
         match command {
             Command::Open(row) => _ = self.rows.insert(row % 5, (seats, E::default())),
-            Command::ListSeats => self.listed.extend(seats),
+            Command::ListSeats => self.listed.extend((0..).zip(seats)),
             Command::Charge => self.takings += PRICE,
         }
     }
@@ -101,6 +102,81 @@ fn an_upgrade_with_a_new_field_fails_only_once_a_rule_differs() -> Result<(), No
     let why = cluster.run(20).unwrap_err().why;
     assert!(why.contains("in `takings`"), "{why}");
     Ok(())
+}
+
+mod stored {
+    #[derive(serde::Serialize, serde::Deserialize)]
+    pub(super) struct Team {
+        pub(super) members: Vec<u32>,
+    }
+}
+
+thread_local! {
+    /// The number of members that were serialized.
+    static WRITTEN: Cell<usize> = const { Cell::new(0) };
+}
+
+/// Is written as a list, in the order of the set.
+#[derive(Clone, Default, Serialize, Deserialize)]
+#[serde(into = "stored::Team", from = "stored::Team")]
+struct Team<const IS_ORDERED: bool>(HashSet<u32>);
+
+impl<const IS_ORDERED: bool> From<Team<IS_ORDERED>> for stored::Team {
+    fn from(team: Team<IS_ORDERED>) -> Self {
+        WRITTEN.set(WRITTEN.get() + team.0.len());
+        let members = team.0.into_iter().collect();
+        stored::Team { members }
+    }
+}
+
+impl<const IS_ORDERED: bool> From<stored::Team> for Team<IS_ORDERED> {
+    fn from(team: stored::Team) -> Self {
+        Team(team.members.into_iter().collect())
+    }
+}
+
+impl<const IS_ORDERED: bool> StateMachine for Team<IS_ORDERED> {
+    /// A new member. `None` removes an arbitrary one, which is not deterministic.
+    type Command = Option<u32>;
+    type Output = ();
+    const IS_ORDERED: bool = IS_ORDERED;
+
+    fn apply(&mut self, member: Option<u32>) {
+        match member {
+            Some(member) => self.0.insert(member),
+            None => self.0.remove(&self.0.iter().next().copied().unwrap()),
+        };
+    }
+}
+
+fn team<const IS_ORDERED: bool>(size: u32) -> Result<SteppedCluster<Team<IS_ORDERED>>, NodeFailed> {
+    let mut cluster = SteppedCluster::new(3)?;
+    for member in 0..size {
+        cluster.propose(1, &Some(member))?;
+        cluster.settle()?;
+    }
+    Ok(cluster)
+}
+
+#[test]
+fn the_order_of_a_list_counts_only_on_request() {
+    assert!(team::<false>(30).is_ok());
+    let why = team::<true>(30).err().unwrap().why;
+    assert!(why.contains("diverged"), "{why}");
+}
+
+#[test]
+fn a_large_state_is_hashed_less_often_and_its_last_command_is_still_checked() {
+    const SIZE: usize = 600;
+    let mut cluster = team::<false>(600).unwrap();
+    // Hashing after every entry would write 1.5 times this number, and snapshots write an eighth.
+    assert!(WRITTEN.get() < SIZE * SIZE * 3 / 4, "{}", WRITTEN.get());
+    cluster.propose_together(1, &[None; 3]).unwrap();
+    let why = cluster.run(50).unwrap_err().why;
+    assert!(
+        why.contains("diverged") && why.contains("`members`"),
+        "{why}"
+    );
 }
 
 async fn start<M: StateMachine>(site: &Site, name: &str, response: OnDivergence) -> Node<M> {

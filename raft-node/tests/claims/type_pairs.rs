@@ -364,13 +364,25 @@ fn upgrade_and_roll_back(is_safe: bool, picks: [usize; 8]) -> Result<(), NodeFai
         run.propose(node, picks[1])?;
         run.propose(node, picks[2])?;
     }
-    // The schema of a member that is down shows nothing of what serde buffers.
-    if TYPES.with_borrow(|[old, new]| old[0] == new[0] || !old.iter().copied().any(hides_its_parts))
-    {
+    // The schema of a member that is down shows neither validation nor what serde buffers. Nor can
+    // it show a list, a set, an `f32` or a required field behind `Any`.
+    let is_unseen = |it: &Layer| {
+        hides_its_parts(*it)
+            || [
+                Layer::Email,
+                Layer::List,
+                Layer::Set,
+                Layer::Single,
+                Layer::Required,
+            ]
+            .contains(it)
+    };
+    let is_unchanged = TYPES.with_borrow(|[old, new]| old == new);
+    if is_unchanged || TYPES.with_borrow(|[old, _]| !old.iter().any(is_unseen)) {
         run.cluster.kill(1)?;
         run.cluster.run(30)?;
-        run.propose(2, 0)?;
-        run.propose(3, picks[7])?;
+        assert!(run.propose(2, 0)? || !is_unchanged);
+        assert!(run.propose(3, picks[7])? || !is_unchanged);
         run.cluster.restart(1)?;
         run.cluster.run(10)?;
     }
@@ -446,9 +458,9 @@ fn each_command_is_refused_or_reaches_all_nodes_unchanged() {
 }
 
 #[test]
-fn a_member_that_is_down_gets_only_what_its_schema_or_the_log_vouches_for() -> Result<(), NodeFailed>
-{
-    for (old, new, needs_log) in [
+fn a_member_that_is_down_blocks_what_its_schema_rules_out_and_stops_at_what_it_hides()
+-> Result<(), NodeFailed> {
+    for (old, new, is_hidden) in [
         (Layer::Plain, Layer::Optional, false),
         (Layer::TaggedOne, Layer::TaggedTwo, true),
     ] {
@@ -458,15 +470,15 @@ fn a_member_that_is_down_gets_only_what_its_schema_or_the_log_vouches_for() -> R
             run.cluster.upgrade(node)?;
             run.cluster.run(50)?;
         }
-        for is_in_log in [false, true] {
-            run.cluster.kill(3)?;
-            run.cluster.run(50)?;
-            assert_eq!(run.propose(2, 0)?, is_in_log || !needs_log);
-            assert!(!run.propose(2, 1)?);
-            run.cluster.restart(3)?;
-            assert!(run.propose(3, USUAL)?);
-            run.compare()?;
-        }
+        run.cluster.kill(3)?;
+        run.cluster.run(50)?;
+        assert!(run.propose(2, 0)?);
+        assert_eq!(run.propose(2, 1)?, is_hidden);
+        let returned = run.cluster.restart(3).and_then(|()| run.cluster.run(10));
+        let has_stopped = returned.is_err_and(|it| it.node == 3 && it.why.contains("cannot read"));
+        assert_eq!(has_stopped, is_hidden);
+        run.cluster.upgrade(3)?;
+        run.compare()?;
     }
     Ok(())
 }

@@ -6,7 +6,9 @@ use std::time::Duration;
 
 use raft_node::once::{Key, KeyError, Keyed, Once};
 use raft_node::testing::{NodeFailed, SteppedCluster};
-use raft_node::{Machine, Node, StartError, StartErrorKind, StateMachine, StopKind};
+use raft_node::{
+    Error, Image, Machine, Node, Reason, StartError, StartErrorKind, StateMachine, StopKind,
+};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -135,6 +137,75 @@ fn ordinary_types_work_as_commands_outputs_and_state_in_both_versions() -> Resul
     stores_ordinary_types::<2>()
 }
 
+/// Is written in the order of a set, which differs each time.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(into = "String", from = "String")]
+struct Letters(HashSet<char>);
+
+impl From<Letters> for String {
+    fn from(letters: Letters) -> Self {
+        letters.0.into_iter().collect()
+    }
+}
+
+impl From<String> for Letters {
+    fn from(text: String) -> Self {
+        Letters(text.chars().collect())
+    }
+}
+
+/// Counts commands. `BUILD` stands for the checksum of the executable.
+#[derive(Default, Serialize, Deserialize)]
+struct Build<const BUILD: u8>(u8);
+
+#[derive(Serialize, Deserialize)]
+enum Order {
+    Ordinary(Ordinary),
+    Register(Email, Sparse),
+    Letters(Letters),
+}
+
+impl<const BUILD: u8> StateMachine for Build<BUILD> {
+    type Command = Order;
+    type Output = ();
+    const VERSION: u32 = 2;
+
+    fn apply(&mut self, _: Order) {
+        self.0 += 1;
+    }
+}
+
+#[test]
+fn a_deployment_that_changes_no_type_refuses_and_delays_no_command() -> Result<(), NodeFailed> {
+    let values = json!([
+        {"Ordinary": {"Json": {"name": "first", "list": [1, {}]}}},
+        {"Ordinary": {"Tagged": {"kind": "Host", "address": "::1", "owners": ["a@", "b@", "c@"]}}},
+        {"Ordinary": {"Flat": {"id": 1, "x": {"kind": "Busy", "with": {"load": 1}}}}},
+        {"Ordinary": {"Sparse": {"count": 1}}},
+        {"Register": ["a@b", {"count": 1}]},
+        {"Letters": "abcdefgh"},
+    ]);
+    let orders = Vec::<Order>::deserialize(values).unwrap();
+    for is_down in [false, true] {
+        let mut cluster = SteppedCluster::<Build<1>, Build<2>>::new(3)?;
+        for node in [1, 2] {
+            cluster.upgrade(node)?;
+            cluster.run(50)?;
+        }
+        if is_down {
+            cluster.kill(3)?;
+            cluster.run(50)?;
+        }
+        for (at, order) in orders.iter().enumerate() {
+            let request = cluster.propose_new(1, order)?;
+            // Only the first command has to find out that the member is down.
+            cluster.run(if at == 0 { 5 } else { 1 })?;
+            assert_eq!(cluster.new_answer(request), Some(&Ok(())), "order {at}");
+        }
+    }
+    Ok(())
+}
+
 #[test]
 fn a_command_that_fits_version_1_or_is_accepted_also_fits_a_snapshot() -> Result<(), NodeFailed> {
     let mut cluster = SteppedCluster::<Once<Last<Ordinary, 2>>>::new(1)?;
@@ -169,6 +240,94 @@ fn a_command_that_would_come_back_as_another_variant_is_refused() -> Result<(), 
             answer.contains("NotDone") && answer.contains("`untagged`"),
             "{answer}"
         );
+    }
+    Ok(())
+}
+
+/// Serde counts `Local` when it writes a position, but not when it reads one.
+#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
+enum Operation {
+    #[serde(skip)]
+    #[expect(dead_code, reason = "it only shifts the others")]
+    Local,
+    Keep,
+    Delete,
+}
+
+/// By position, it reads its fields in the wrong order.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(from = "Reversed")]
+struct Transfer {
+    from: u8,
+    to: u8,
+}
+
+#[derive(Deserialize)]
+struct Reversed {
+    to: u8,
+    from: u8,
+}
+
+impl From<Reversed> for Transfer {
+    fn from(Reversed { to, from }: Reversed) -> Self {
+        Transfer { from, to }
+    }
+}
+
+#[test]
+fn version_1_stores_by_name_what_would_come_back_as_another_value() -> Result<(), NodeFailed> {
+    let mut cluster = SteppedCluster::<Once<Last<(Operation, Transfer), 1>>>::new(3)?;
+    let mut send = |key: u8, operation, to| {
+        let value = (operation, Transfer { from: 1, to });
+        // The second answer is the remembered output.
+        for _ in 0..2 {
+            let request = cluster.propose(2, &Keyed::new(value.clone(), Key::new([key]).ok()))?;
+            cluster.run(5)?;
+            assert_eq!(cluster.answer(request), Some(&Ok(Ok(value.clone()))));
+            assert_eq!(cluster.snapshot(3)?.machine().0.as_ref(), Some(&value));
+        }
+        Ok(())
+    };
+    send(1, Operation::Keep, 1)?;
+    send(2, Operation::Keep, 2)?;
+    send(3, Operation::Delete, 1)
+}
+
+/// A machine for which the crate has no second encoding.
+struct Bare;
+
+impl Machine for Bare {
+    type Command = (Option<Operation>, Transfer, HashSet<u8>);
+    type Output = ();
+
+    fn new() -> Self {
+        Bare
+    }
+
+    fn apply(&mut self, _: Self::Command) {}
+
+    fn image(&self) -> std::io::Result<Image> {
+        Ok(Box::new(|_| Ok(())))
+    }
+
+    fn restore(_: &mut dyn std::io::Read) -> std::io::Result<Self> {
+        Ok(Bare)
+    }
+}
+
+#[test]
+fn a_command_that_can_only_be_misread_is_refused_before_the_log() -> Result<(), NodeFailed> {
+    let mut cluster = SteppedCluster::<Bare>::new(1)?;
+    let refused = Err(Error::NotDone(Reason::Unreadable));
+    for (operation, to, answer) in [
+        (None, 1, &Ok(())),
+        (Some(Operation::Keep), 1, &refused),
+        (None, 2, &refused),
+    ] {
+        let command = (operation, Transfer { from: 1, to }, (0..20).collect());
+        let request = cluster.propose(1, &command)?;
+        cluster.settle()?;
+        assert_eq!(cluster.answer(request), Some(answer));
     }
     Ok(())
 }

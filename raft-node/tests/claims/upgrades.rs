@@ -264,6 +264,19 @@ fn the_state_is_migrated_once_when_all_nodes_are_upgraded() -> Result<(), NodeFa
 }
 
 #[test]
+fn a_program_that_is_too_old_is_told_so_although_its_types_differ_too() -> Result<(), NodeFailed> {
+    let files = tempfile::tempdir().unwrap();
+    let mut cluster = SteppedCluster::<Changed<3>, Account<2>>::with_files(1, files.path())?;
+    cluster.run(5)?;
+    let why = cluster.upgrade(1).unwrap_err().why;
+    assert!(
+        why.contains("too old") && !why.contains("position"),
+        "{why}"
+    );
+    Ok(())
+}
+
+#[test]
 fn the_time_comes_from_the_leader_and_never_goes_backwards() -> Result<(), NodeFailed> {
     let mut cluster = SteppedCluster::<Changed<2>>::new(3)?;
     let at = |seconds| SystemTime::UNIX_EPOCH + Duration::from_secs(seconds);

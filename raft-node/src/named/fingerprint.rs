@@ -2,11 +2,10 @@
 //! part of the replicated state, so they must never change.
 
 use std::collections::BTreeSet;
-use std::rc::Rc;
 
 use super::format::{Token, Writer};
 use super::marks::{Field, find_marked};
-use super::value::Value;
+use super::value::{Part, Value};
 
 /// Limits each of the two searches: its checksums together cover this many bytes.
 const BUDGET: usize = 4 << 20;
@@ -20,16 +19,15 @@ pub(crate) fn digests_of_field<'a>(
     bytes: &'a [u8],
     field: &str,
 ) -> Option<impl Iterator<Item = u32> + use<'a>> {
-    let mut whole = Value::parse(bytes).ok()?;
-    let at = whole.entries().position(|(key, _)| key.name() == field)?;
-    let (value, mut marked) = (whole.parts.swap_remove(2 * at + 1), BTreeSet::new());
+    let whole = Value::parse(bytes).ok()?;
+    let value = whole.parts().find(|it| it.name() == field)?.value;
+    let mut marked = BTreeSet::new();
     find_marked(&value, &mut marked);
     let (combinations, limit) = (1 << marked.len().min(12), 2 + BUDGET / bytes.len());
     let as_written = (0..combinations)
         .take(limit)
         .map(|number| (number, Vec::new()));
-    let value = Rc::new(value);
-    let swapped = std::iter::once(Rc::clone(&value)).flat_map(|it| swaps(&it));
+    let swapped = std::iter::once(value.clone()).flat_map(|it| swaps(&it));
     let swapped = swapped
         .flat_map(move |it| (0..combinations.min(16)).map(move |number| (number, it.clone())));
     Some(
@@ -53,8 +51,8 @@ pub(crate) fn digests_of_field<'a>(
 fn struct_id(value: &Value, depth: u32) -> Option<u32> {
     matches!(value.token, Token::Struct | Token::Map).then_some(())?;
     value
-        .entries()
-        .try_fold(depth, |sum, (key, _)| match key.token {
+        .parts()
+        .try_fold(depth, |sum, it| match it.key?.token {
             Token::Text(name) => Some(sum.wrapping_add(crc32fast::hash(name.as_bytes()))),
             _ => None,
         })
@@ -63,14 +61,16 @@ fn struct_id(value: &Value, depth: u32) -> Option<u32> {
 /// The sets of structs that may have `flatten` in only one program: each of the outermost 64, and
 /// each combination of the outermost 6.
 fn swaps(value: &Value) -> Vec<Vec<u32>> {
-    let (mut ids, mut level, mut depth) = (Vec::new(), vec![value], 0);
+    let (mut ids, mut level, mut depth) = (Vec::new(), vec![value.clone()], 0);
     while !level.is_empty() {
         for id in level.iter().filter_map(|it| struct_id(it, depth)) {
             if ids.len() < 64 && !ids.contains(&id) {
                 ids.push(id);
             }
         }
-        level = level.iter().flat_map(|it| &it.parts).collect();
+        let parts = level.iter().flat_map(Value::parts);
+        let parts = parts.flat_map(|it| it.key.into_iter().chain([it.value]));
+        level = parts.filter(|it| it.token.has_parts()).collect();
         depth += 1;
     }
     let masks = (1..1_u32 << ids.len().min(6)).filter(|it| !it.is_power_of_two());
@@ -102,22 +102,20 @@ fn digest(value: &Value, kept: &[Field], swapped: &[u32], depth: u32) -> u32 {
     // A struct without fields is the same as a unit.
     head.token(if is_struct { Token::Unit } else { token });
     let head = crc32fast::hash(&head.bytes);
-    if !is_struct && token != Token::Map {
-        return value
-            .elements()
-            .enumerate()
-            .filter(|(at, it)| !it.is_default || kept.contains(&("", *at)))
-            .fold(head, |sum, (_, it)| join(sum, of_part(&it)));
-    }
-    let entries = value
-        .entries()
-        .filter(|(key, it)| !it.is_default || kept.contains(&(key.name(), 0)));
-    entries.fold(head, |sum, (key, it)| {
-        let key = if is_struct {
-            crc32fast::hash(key.name().as_bytes())
-        } else {
-            of_part(key)
-        };
-        sum.wrapping_add(join(key, of_part(it)))
-    })
+    let is_kept = |part: &Part, field| !part.value.is_default || kept.contains(&field);
+    value
+        .parts()
+        .enumerate()
+        .fold(head, |sum, (at, part)| match &part.key {
+            None if is_kept(&part, ("", at)) => join(sum, of_part(&part.value)),
+            Some(key) if is_kept(&part, (part.name(), 0)) => {
+                let key = if is_struct {
+                    crc32fast::hash(part.name().as_bytes())
+                } else {
+                    of_part(key)
+                };
+                sum.wrapping_add(join(key, of_part(&part.value)))
+            }
+            _ => sum,
+        })
 }
