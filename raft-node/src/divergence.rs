@@ -5,9 +5,9 @@
 //! command without a new [`VERSION`](crate::StateMachine::VERSION).
 //!
 //! **In a test**, a [`SteppedCluster`](crate::testing::SteppedCluster) compares the states after
-//! every entry while they are small, and fails at the first one that differs. It hashes larger states
-//! less often, so end such a test with a long [`run`](crate::testing::SteppedCluster::run): three
-//! nodes earn one comparison of about 40 values with each tick.
+//! every entry while they are small, and fails at the first one that differs. Each step pays for
+//! hashing a few values, so a large state is compared less often, and its last commands only after
+//! further steps. End such a test with a long [`run`](crate::testing::SteppedCluster::run).
 //!
 //! **In a running cluster**, busy or idle, the leader picks an entry about every 30
 //! [ticks](crate::Builder::tick), and each connected member hashes its state at that entry. Nothing

@@ -12,15 +12,18 @@
 //! | [`import`] | creates a node from the data of another program |
 //! | [`offline`] | reads the state of a stopped node |
 //! | [`once`] | safe retries for clients outside the process |
-//! | `node` | the threads and tasks of a running node |
+//! | `node` | the threads and tasks of a running node; decides when the members compare their states |
+//! | `membership` | decides who founds, joins, votes in and leaves a cluster |
+//! | `control` | what a node's tasks ask of its driver, and what the driver publishes |
+//! | `start_error` | why a node fails to start |
 //! | `tls` | mutual TLS between nodes, with the cargo feature `tls` |
-//! | [`transport`] | connections and the protocol between nodes |
-//! | `work` | does the core's work on the stores and the state machine |
+//! | [`transport`] | connections and the protocol between nodes; decides when all members support a new version |
+//! | `work` | does the core's work on the stores and the state machine; decides when to take a snapshot |
 //! | `counters` | counts what a node does |
-//! | `core` | all decisions, without clocks, disks or networks |
+//! | `core` | drives the engine without clocks, disks or networks; decides on retries, reads, failover, how much log to keep, and which commands a member cannot read |
 //! | `replica` | the replicated state: your state machine, client sessions and members |
 //! | [`store`] | the traits for durable storage, and their files |
-//! | [`wal`] | the write-ahead log and its crash recovery |
+//! | [`wal`] | the write-ahead log; decides whether its end is torn or damaged |
 //! | [`disk`] | files and directories |
 //! | `machine` | the traits for your state machine, and the choice of its encoding |
 //! | [`divergence`] | notices when members reach different states |
@@ -31,6 +34,7 @@
 //! | `error` | why a request fails |
 //! | `stop` | why a node stops |
 //! | [`timeline`] | shows where a slow request spent its time |
+//! | `random` | random ids |
 //! | [`address`] | parses addresses |
 //! | [`text`] | reads text files that people edit |
 
@@ -38,6 +42,7 @@ pub mod address;
 pub mod backup;
 mod codec;
 mod context;
+mod control;
 mod core;
 mod counters;
 mod digest;
@@ -46,11 +51,14 @@ pub mod divergence;
 mod error;
 pub mod import;
 mod machine;
+mod membership;
 mod named;
 mod node;
 pub mod offline;
 pub mod once;
+mod random;
 mod replica;
+mod start_error;
 mod stop;
 pub mod store;
 pub mod testing;
@@ -65,16 +73,16 @@ mod work;
 
 pub use codec::{MAX_LARGE_VALUE as MAX_LARGE_COMMAND, MAX_VALUE as MAX_COMMAND};
 pub use context::Context;
+pub use control::{Replication, Status};
 pub use core::Leadership;
 pub use counters::{Counter, Counters};
 pub use error::{Error, Reason};
 pub use machine::{Image, Machine, StateMachine};
-pub use node::{
-    Builder, Node, Promotion, Replication, RosterEntry, StartError, StartErrorKind, Status,
-    Subscription, Update,
-};
+pub use membership::roster::{Promotion, RosterEntry};
+pub use node::{Builder, Node, Subscription, Update};
 pub use raft_kernel::{Change, ConfChange, ConfState, Index, NodeId, Role, Term};
 pub use replica::{Content, MAX_SESSIONS, MAX_UNANSWERED, Member};
+pub use start_error::{StartError, StartErrorKind};
 pub use stop::{StopKind, StopReason};
 pub use store::open::{Files, OpenStores, Stores};
 pub use work::{Failures, SyncTimes};

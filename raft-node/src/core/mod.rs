@@ -428,6 +428,10 @@ impl<L: LogReader, W, R, O: Clone> Core<L, W, R, O> {
             self.learn_programs(members);
         }
         self.applied = work.entries.last().map_or(self.applied, |last| last.index);
+        debug_assert!(
+            self.applied <= self.commit,
+            "only committed entries are applied"
+        );
         let mut entries = work.entries.iter();
         let has_change = entries.any(|entry| entry.conf_change().is_some());
         self.raft.applied(work.done())?;
@@ -505,6 +509,8 @@ impl<L: LogReader, W, R, O: Clone> Core<L, W, R, O> {
             .append
             .hard_state
             .map_or((self.term, self.commit), |state| (state.term, state.commit));
+        debug_assert!(term >= self.term, "the term never falls");
+        debug_assert!(commit >= self.commit, "what is committed stays committed");
         self.commit = commit;
         let leader = self.raft.leader();
         if (term, leader) != (self.term, self.leader) {

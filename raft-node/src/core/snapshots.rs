@@ -247,6 +247,10 @@ impl<L: LogReader, W, R, O: Clone> Core<L, W, R, O> {
     }
 
     fn remove(&mut self, snapshots_before: Index, entries_to: Index) -> Unneeded {
+        debug_assert!(
+            entries_to <= self.covered,
+            "only entries that a durable state covers are removed"
+        );
         self.removals += 1;
         Unneeded {
             snapshots_before,

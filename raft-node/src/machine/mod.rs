@@ -26,8 +26,9 @@ use encoding::{Readers, StateType};
 /// [change these types](crate::upgrades) later.
 ///
 /// The node decodes each snapshot before it stores it, which briefly takes the memory of another
-/// copy of the state, and about twice its encoded size. If that fails, it [keeps its log instead](crate::upgrades#types). To find
-/// out in a test, call [`SteppedCluster::snapshot`](crate::testing::SteppedCluster::snapshot).
+/// copy of the state, and about twice its encoded size. If that fails, it
+/// [keeps its log instead](crate::upgrades#types). To find out in a test, call
+/// [`SteppedCluster::snapshot`](crate::testing::SteppedCluster::snapshot).
 ///
 /// ```
 /// use serde::{Deserialize, Serialize};

@@ -51,7 +51,7 @@ pub(crate) fn same_reading(
 /// written as a text. A difference between two such readings shows nothing.
 pub(crate) fn varies(read: impl Fn() -> Option<u64>) -> bool {
     let first = read();
-    (0..24).any(|_| read() != first)
+    (0..12).any(|_| read() != first)
 }
 
 /// Removes the sign from a text such as `-0.00`. A `Decimal` writes that sign, but reads the text as

@@ -32,14 +32,6 @@ pub(super) fn hash(value: &impl Hash) -> u64 {
             self.0 = mix(self.0, number);
         }
 
-        fn write_usize(&mut self, number: usize) {
-            self.0 = mix(self.0, number as u64);
-        }
-
-        fn write_u8(&mut self, number: u8) {
-            self.0 = mix(self.0, number.into());
-        }
-
         fn finish(&self) -> u64 {
             self.0
         }

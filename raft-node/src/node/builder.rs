@@ -8,9 +8,9 @@ use std::time::Duration;
 
 use raft_kernel::NodeId;
 
-use super::admission::{Intent, Moves, Removed};
 use crate::divergence::OnDivergence;
 use crate::machine::Machine;
+use crate::membership::admission::{Intent, Moves, Removed};
 use crate::store::open::{Files, Stores};
 use crate::transport::{Preferences, Tcp, Transport, Versions};
 use crate::wal::WalSettings;

@@ -39,7 +39,11 @@ impl<M: Machine> Node<M> {
         if id == self.id() {
             return self.inbox.call(request).await;
         }
-        match self.ask_member(id, Question::Call(request)).await? {
+        match self
+            .membership
+            .ask_member(&self.ask, id, Question::Call(request))
+            .await?
+        {
             Reply::Call(answer) => answer,
             _ => None,
         }

@@ -9,11 +9,10 @@ use tokio::sync::{mpsc, oneshot, watch};
 use tokio::task::yield_now;
 use tokio::time::{MissedTickBehavior, interval};
 
-use super::membership::{Control, SharedState};
 use super::reading::{Read, ReadFn};
-use super::state_machine::StateMachine;
-use super::threads::{Done, ToApply, ToStore};
-use super::{Replication, Status};
+use super::state_machine::{StateMachine, ToApply};
+use super::threads::{Done, ToStore};
+use crate::control::{Control, Replication, SharedState, Status};
 use crate::core::{Core, Error, Leadership, SnapshotWork, snapshot_in};
 use crate::counters::Tally;
 use crate::divergence::{Comparison, Findings, OnDivergence};

@@ -12,7 +12,7 @@ const LIMIT: u64 = 64 << 20;
 /// members take this program for a different one.
 pub(super) fn checksum() -> u64 {
     static CHECKSUM: OnceLock<u64> = OnceLock::new();
-    *CHECKSUM.get_or_init(|| read().unwrap_or_else(|_| super::random()))
+    *CHECKSUM.get_or_init(|| read().unwrap_or_else(|_| crate::random::random()))
 }
 
 fn read() -> io::Result<u64> {

@@ -1,23 +1,14 @@
 //! A running node, and its handle.
 
-mod admission;
-mod background;
 mod builder;
 mod calls;
-mod charter;
-mod compare;
 mod driver;
 mod executable;
-mod founding;
-mod join;
-mod leaving;
-mod membership;
+mod members;
 #[cfg(debug_assertions)]
 mod precompiled;
 mod process;
 mod reading;
-mod replication;
-mod roster;
 mod run;
 mod start;
 mod state_check;
@@ -25,65 +16,34 @@ mod state_machine;
 mod threads;
 mod waiting;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::sync::Arc;
 use std::time::Duration;
 
-use raft_kernel::{Index, NodeId, Role, Term};
+use raft_kernel::{NodeId, Role};
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio::time::{Instant, timeout, timeout_at};
 
 use crate::codec;
+use crate::control::{Ask, Control, Status};
 use crate::core::{Error, Leadership, Reason};
 use crate::counters::{Counters, Tally};
 use crate::divergence::Findings;
 use crate::machine::{Machine, encoding};
+use crate::membership::changes::Membership;
+use crate::membership::leaving;
 use crate::stop::{StopKind, StopReason};
 use crate::timeline::{self, Step};
-use crate::transport::{
-    CallPool, Inbox, Local, NoConnection, PeerTraffic, Question, Reply, Transport, ask,
-};
+use crate::transport::{CallPool, Inbox, Local, PeerTraffic, Question, Transport, ask};
 use crate::work::{Failures, Feed, SyncTimes};
 pub use builder::Builder;
 use driver::{Answer, Request};
-use membership::{Control, Membership};
 use reading::{Export, Read, ReadFn};
-pub use replication::Replication;
-pub use roster::{Promotion, RosterEntry};
-pub(crate) use start::random;
-pub use start::{StartError, StartErrorKind};
 pub use waiting::{Subscription, Update};
 
 /// How long to wait for a leadership transfer.
 const TRANSFER_TIMEOUT: Duration = Duration::from_secs(2);
-
-/// The status of a node. [`Node::divergence`] says whether the members' states differ.
-#[derive(Clone, Debug, PartialEq, Eq, serde::Serialize)]
-pub struct Status {
-    /// The node's id.
-    pub id: NodeId,
-    /// The node's current role.
-    pub role: Role,
-    /// The current term.
-    pub term: Term,
-    /// The leader, if known.
-    pub leader: Option<NodeId>,
-    /// The last entry known to be committed.
-    pub commit: Index,
-    /// The last entry applied to the state machine.
-    pub applied: Index,
-    /// The first entry in the log. Earlier entries were compacted.
-    pub first: Index,
-    /// The last entry in the log.
-    pub last: Index,
-    /// The members with their addresses.
-    pub members: BTreeMap<NodeId, String>,
-    /// The members that are voters.
-    pub voters: Vec<NodeId>,
-    /// The members to which this node is connected, including itself.
-    pub reachable: BTreeSet<NodeId>,
-}
 
 /// A handle to a running node. Clones refer to the same node.
 ///
@@ -129,11 +89,6 @@ pub struct Node<M: Machine> {
     listening: Arc<str>,
     patience: Duration,
 }
-
-/// Sends a question to the member with this id and address. Hides the type of the transport.
-type Ask = Arc<dyn Fn(NodeId, String, Question) -> Asking + Send + Sync>;
-
-type Asking = std::pin::Pin<Box<dyn Future<Output = Result<Reply, NoConnection>> + Send>>;
 
 impl<M: Machine> Clone for Node<M> {
     fn clone(&self) -> Self {
@@ -216,10 +171,11 @@ impl<M: Machine> Node<M> {
         let timeline = timeline::current();
         let request = Request::Propose(bytes.into(), Answer { client, timeline });
         if self.requests.send(request).await.is_err() {
-            return Err(Error::NotDone(self.stop_reason()));
+            return Err(Error::NotDone(self.membership.stop_reason()));
         }
         let result = result.await;
-        let output = result.unwrap_or_else(|_| Err(Error::Unknown(self.stop_reason())))?;
+        let output =
+            result.unwrap_or_else(|_| Err(Error::Unknown(self.membership.stop_reason())))?;
         proposal.succeed();
         timeline::record(Step::Applied);
         Ok(output)
@@ -313,11 +269,6 @@ impl<M: Machine> Node<M> {
         )))
     }
 
-    fn stop_reason(&self) -> Reason {
-        let why = self.membership.shared.borrow().stopped.clone();
-        Reason::Stopped(why.unwrap_or_else(|| "a stop was requested".to_owned()))
-    }
-
     /// The [cluster's version](crate::upgrades), as of the last entry that this node has applied. A
     /// command that is proposed afterwards is applied under this version or a later one.
     pub fn cluster_version(&self) -> u32 {
@@ -392,7 +343,7 @@ impl<M: Machine> Node<M> {
         });
         let has_stopped = joined.await.map_or(true, |shared| shared.stopped.is_some());
         if has_stopped {
-            return Err(Error::NotDone(self.stop_reason()));
+            return Err(Error::NotDone(self.membership.stop_reason()));
         }
         Ok(())
     }
@@ -423,7 +374,7 @@ impl<M: Machine> Node<M> {
         let leads = shared.wait_for(|shared| shared.leader == Some(id) || shared.stopped.is_some());
         match timeout_at(deadline, leads).await {
             Ok(Ok(shared)) if shared.stopped.is_none() => Ok(()),
-            Ok(_) => Err(Error::NotDone(self.stop_reason())),
+            Ok(_) => Err(Error::NotDone(self.membership.stop_reason())),
             Err(_) => Err(Error::Unknown(Reason::TooSlow)),
         }
     }
@@ -455,7 +406,7 @@ impl<M: Machine> Node<M> {
                 .into_iter()
                 .filter(|(id, _)| *id != status.id && status.reachable.contains(id))
                 .collect(),
-            None => return Err(Error::NotDone(self.stop_reason())),
+            None => return Err(Error::NotDone(self.membership.stop_reason())),
         };
         let removed = leaving::request_removal(&self.ask, self.id(), others).await;
         removed.map_err(|why| Error::NotDone(Reason::Impossible(why)))?;

@@ -26,7 +26,7 @@ impl<M: Machine> Node<M> {
         let size = self.check_message(&message);
         let size = size.map_err(|why| Error::NotDone(Reason::Impossible(why)))?;
         let queued = self.inbox.put(Arrival::Message(message), size).await;
-        queued.map_err(|_| Error::NotDone(self.stop_reason()))
+        queued.map_err(|_| Error::NotDone(self.membership.stop_reason()))
     }
 
     /// Returns the size of the message in bytes, or the reason for refusing it.

@@ -7,21 +7,24 @@ use std::time::Duration;
 use raft_kernel::NodeId;
 use tokio::sync::{mpsc, watch};
 
-use super::admission::Policy;
-use super::background::{UNHEARD_TICKS, become_voter, contact, find_members, notice_removal};
 use super::builder::Builder;
 use super::driver::{Channels, Driver, NodeCore};
-use super::membership::{Membership, SharedState};
 use super::reading::Read;
-use super::start::{StartError, failed};
 use super::state_check::StateCheck;
 use super::state_machine::StateMachine;
 use super::threads;
-use super::{Ask, Node, asking};
+use super::{Node, asking};
+use crate::control::{Ask, SharedState};
 use crate::disk::Lock;
 use crate::divergence::{Findings, OnDivergence};
 use crate::machine::Machine;
+use crate::membership::admission::Policy;
+use crate::membership::background::{
+    UNHEARD_TICKS, become_voter, contact, find_members, notice_removal,
+};
+use crate::membership::changes::Membership;
 use crate::replica::Member;
+use crate::start_error::{StartError, failed};
 use crate::store::LogStore;
 use crate::store::open::Stores;
 use crate::transport::{Accepting, Inbox, Links, Local, SendingSnapshots, Transport};

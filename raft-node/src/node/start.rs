@@ -1,9 +1,6 @@
 //! Starts a node: it bootstraps a cluster, joins one, or resumes.
 
-use std::collections::hash_map::RandomState;
 use std::convert::Infallible;
-use std::fmt;
-use std::hash::{BuildHasher, Hasher};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -13,15 +10,18 @@ use tokio::task::{JoinSet, spawn_blocking};
 use tokio::time::sleep;
 
 use super::Node;
-use super::admission::{Policy, first_entries, load_seats};
 use super::builder::Builder;
-use super::compare::Comparison;
 use super::run::Opened;
 use crate::core::{Core, Settings};
 use crate::disk::{Lock, RealDirectory};
 use crate::machine::Machine;
 use crate::machine::encoding::label_of;
+use crate::membership::admission::{Policy, first_entries, load_seats};
+use crate::membership::compare::Comparison;
+use crate::membership::join::Joiner;
+use crate::random::random;
 use crate::replica::Member;
+use crate::start_error::{StartError, StartErrorKind, failed, unusable};
 use crate::store::charter::{Ballots, Charter};
 use crate::store::open::{OpenStores, Stores};
 use crate::store::{PeerStore, Stable, StableStore, StoreError, token};
@@ -32,74 +32,6 @@ use crate::work::{Applying, Recovered, recover};
 
 /// The maximum number of incoming connections that a starting node handles at once.
 const ANSWERING: usize = 64;
-
-/// Why a node failed to start.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct StartError {
-    kind: StartErrorKind,
-    pub(super) message: String,
-}
-
-/// The cause of a [`StartError`].
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
-pub enum StartErrorKind {
-    /// The node cannot listen at its address.
-    Listen,
-    /// The node was to found a cluster that already exists, and has a member at this node's address.
-    ClusterExists,
-    /// The directory cannot be locked, usually because another node uses it.
-    Locked,
-    /// The directory or its files cannot be read or written, or are damaged.
-    Storage,
-    /// This program cannot read the stored data. Start the node with another one.
-    Incompatible,
-    /// A member of the cluster has refused this node.
-    Refused,
-    /// The node's peers belong to another cluster, or to several.
-    OtherCluster,
-    /// A copy of this node is running.
-    Duplicate,
-    /// No cluster has accepted the node within its [timeout](Builder::join_timeout).
-    TimedOut,
-    /// Any other cause.
-    Other,
-    /// The cluster does not expect this node: it was removed, or was to found another cluster.
-    NotAdmitted,
-}
-
-impl StartError {
-    pub(super) fn new(kind: StartErrorKind, message: String) -> Self {
-        StartError { kind, message }
-    }
-
-    /// The cause. The error's text has the details.
-    pub fn kind(&self) -> StartErrorKind {
-        self.kind
-    }
-}
-
-impl fmt::Display for StartError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.message)
-    }
-}
-
-impl std::error::Error for StartError {}
-
-pub(super) fn failed(why: impl fmt::Display) -> StartError {
-    StartError::new(StartErrorKind::Other, why.to_string())
-}
-
-#[expect(clippy::needless_pass_by_value, reason = "it is passed to `map_err`")]
-pub(super) fn unusable(error: StoreError) -> StartError {
-    let kind = if error.is_incompatible() {
-        StartErrorKind::Incompatible
-    } else {
-        StartErrorKind::Storage
-    };
-    StartError::new(kind, error.to_string())
-}
 
 impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
     /// Starts the node. For a new node, this returns once the cluster has accepted it. The node may
@@ -166,7 +98,8 @@ impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
                 if self.join.is_empty() && self.bootstrap_with.is_empty() {
                     self.comparison(&local(0, 0)).before_founding().await?;
                 }
-                let begun = self.begin((&mut stores.stable, known), &member, (&phase, asked));
+                let joiner = self.joiner();
+                let begun = joiner.begin((&mut stores.stable, known), &member, (&phase, asked));
                 let (saved, members) = begun.await?;
                 phase.send_replace(phase_of(&saved));
                 contacts.extend(members);
@@ -209,6 +142,22 @@ impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
                 saved.identity.node
             ))),
             _ => Ok(()),
+        }
+    }
+
+    fn joiner(&self) -> Joiner<T> {
+        Joiner {
+            directory: self.directory.clone(),
+            transport: self.transport.clone(),
+            id: self.id,
+            join: self.join.clone(),
+            bootstrap_with: self.bootstrap_with.clone(),
+            intent: self.intent(),
+            token: self.token,
+            takes_seat: self.preferences().takes_seat,
+            tick: self.tick,
+            join_timeout: self.join_timeout,
+            versions: self.versions,
         }
     }
 
@@ -362,9 +311,4 @@ async fn answer_probes<T: Transport>(
             Err(_) => sleep(Duration::from_millis(100)).await,
         }
     }
-}
-
-pub(crate) fn random() -> u64 {
-    // Id 0 is reserved to mean "no id".
-    RandomState::new().build_hasher().finish().max(1)
 }

@@ -12,10 +12,11 @@ use tokio::sync::oneshot;
 use tokio::task::JoinSet;
 use tokio::time::sleep;
 
-use super::membership::{Control, Membership};
-use super::{Ask, Node, Status};
+use super::Node;
+use crate::control::{Ask, Control, Status};
 use crate::divergence::{Comparison, Divergence};
 use crate::machine::Machine;
+use crate::membership::changes::Membership;
 use crate::transport::{Host, Question, Reply};
 use crate::work::Sample;
 

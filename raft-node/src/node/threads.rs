@@ -8,17 +8,16 @@ use std::time::{Duration, Instant};
 
 use raft_kernel::{AppendWork, ApplyWork, Entry, Index, NodeId};
 use tokio::sync::mpsc::UnboundedSender;
-use tokio::sync::oneshot;
 
 use super::reading::Read;
-use super::state_machine::Shared;
-use crate::core::{Apply, ReadyReads, Unneeded};
+use super::state_machine::{Shared, ToApply};
+use crate::core::Unneeded;
 use crate::machine::Machine;
 use crate::replica::{Effect, Members};
 use crate::stop::{StopKind, StopReason};
 use crate::store::{LogStore, PeerStore, SnapshotInfo, SnapshotStore, StableStore, StoreError};
 use crate::work::{
-    Applying, Backoff, Chore, Chores, DiskWriter, Made, NotSaved, Sample, SnapshotImage, Upkeep,
+    Applying, Backoff, Chore, Chores, DiskWriter, Made, NotSaved, SnapshotImage, Upkeep,
 };
 
 /// Once a batch reaches this many bytes, further writes wait for the next sync.
@@ -33,21 +32,6 @@ pub(super) enum ToStore {
     },
     Remove(Unneeded),
     Peers(BTreeMap<NodeId, String>),
-}
-
-/// A job for the state machine thread.
-pub(super) enum ToApply<M: Machine, R> {
-    Entries(Apply),
-    /// Restore the given snapshot, and return the remembered outputs of the given session.
-    Restore(SnapshotInfo, R, Option<u64>),
-    Reads(ReadyReads<Read<M>>),
-    /// Return the digest of the state at this entry.
-    Sample(Index, oneshot::Sender<Sample>),
-    /// Take a snapshot.
-    Snapshot,
-    /// An empty job. It makes the thread answer waiting reads, and save the state or start a
-    /// snapshot if that is due.
-    Nothing,
 }
 
 /// What the threads report to the node.

@@ -77,6 +77,7 @@ impl<O: Clone + Serialize + DeserializeOwned> ClusterState<O> {
     }
 
     pub(super) fn set_version(&mut self, version: u32) {
+        debug_assert!(version >= self.version, "the version never falls");
         self.version = version;
         self.sessions.set_version(version);
     }

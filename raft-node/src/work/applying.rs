@@ -125,6 +125,8 @@ impl<M: Machine, R> Applying<M, R> {
         let mut members_changed = false;
         self.replica.is_followed = self.feed.has_subscribers();
         for entry in &work.entries {
+            let next = self.applied().index + 1;
+            debug_assert_eq!(entry.index, next, "each entry is applied once, in order");
             self.entries += 1;
             self.bytes += entry.size();
             let conf_state = entry
@@ -223,6 +225,10 @@ impl<M: Machine, R> Applying<M, R> {
         reader: impl Read,
         session: Option<u64>,
     ) -> Result<Option<BTreeMap<u64, M::Output>>, StopReason> {
+        debug_assert!(
+            snapshot.index >= self.applied().index,
+            "a snapshot never takes the state back"
+        );
         let replica = std::mem::replace(&mut self.replica, Replica::new());
         self.replica = restore(replica, snapshot, reader).map_err(|error| {
             let index = snapshot.index;

@@ -143,6 +143,11 @@ impl<L: LogStore, S: StableStore, N: SnapshotStore> DiskWriter<L, S, N> {
             }
             self.log.append(&work.entries)?;
             if let Some(hard_state) = work.hard_state {
+                debug_assert!(
+                    hard_state.term != stable.term
+                        || stable.vote.is_none_or(|it| hard_state.vote == Some(it)),
+                    "a node votes at most once in a term"
+                );
                 (stable.term, stable.vote) = (hard_state.term, hard_state.vote);
             }
             must_sync |= work.must_sync;

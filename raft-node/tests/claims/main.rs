@@ -12,9 +12,11 @@ mod founding;
 mod hostile;
 mod identity;
 mod kills;
+mod layers;
 mod nodes;
 mod once;
 mod own_state;
+mod quick;
 // A plain `cargo test` runs these too, because raft-kv enables the feature.
 #[cfg(feature = "tls")]
 mod tls;

@@ -8,21 +8,22 @@ use raft_kernel::NodeId;
 use tokio::sync::mpsc::Receiver;
 use tokio::time::{sleep, timeout};
 
+use super::changes::Membership;
 use super::compare::check_twin;
-use super::membership::{Control, Membership, SharedState};
-use super::start::StartError;
+use crate::control::{Control, SharedState};
+use crate::start_error::StartError;
 use crate::transport::{
     Arrival, Host, Inbox, JoinAnswer, JoinRequest, Local, Question, Reply, Transport, ask, open,
 };
 
 /// After this many ticks without contact with the cluster, a node asks whether it has been removed.
 /// That is long enough for several elections.
-pub(super) const UNHEARD_TICKS: u32 = 50;
+pub(crate) const UNHEARD_TICKS: u32 = 50;
 
 /// Keeps trying each of the given addresses until a member answers, and then asks that member for
 /// the addresses of the others. This is needed because all members may have moved since the log was
 /// written. After the first round, it tries only while there is no leader.
-pub(super) async fn find_members<T: Transport>(
+pub(crate) async fn find_members<T: Transport>(
     transport: T,
     local: Arc<Local>,
     inbox: Inbox,
@@ -64,7 +65,7 @@ pub(super) async fn find_members<T: Transport>(
 }
 
 /// Exchanges `Hello` messages with the member at each of the `addresses`.
-pub(super) async fn contact<T: Transport>(
+pub(crate) async fn contact<T: Transport>(
     transport: T,
     local: Arc<Local>,
     inbox: Inbox,
@@ -80,7 +81,7 @@ pub(super) async fn contact<T: Transport>(
 
 /// Publishes the node's address in the log, and makes the node a voter unless it is held or
 /// configured to stay a learner. A node that replaces a member always becomes a voter.
-pub(super) async fn become_voter(
+pub(crate) async fn become_voter(
     membership: Membership,
     local: Arc<Local>,
     replaced: Option<NodeId>,
@@ -121,7 +122,7 @@ pub(super) async fn become_voter(
 /// Stops the node if it was removed from the cluster. The other members send no more entries to a
 /// removed node, so the node may never see its own removal in the log. It has to ask them whether
 /// it is still a member. Their answers also show whether a copy of this node has taken its place.
-pub(super) async fn notice_removal<T: Transport>(
+pub(crate) async fn notice_removal<T: Transport>(
     transport: T,
     membership: Membership,
     local: Arc<Local>,

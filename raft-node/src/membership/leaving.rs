@@ -3,12 +3,12 @@
 
 use raft_kernel::NodeId;
 
-use super::Ask;
+use crate::control::Ask;
 use crate::transport::{Question, Reply};
 
 /// Asks one of the `others` after another to remove node `id`. If none does, returns a member's
 /// reason, which says more than the failure to reach another one.
-pub(super) async fn request_removal(
+pub(crate) async fn request_removal(
     ask: &Ask,
     id: NodeId,
     others: Vec<(NodeId, String)>,

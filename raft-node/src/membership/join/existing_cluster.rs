@@ -3,15 +3,13 @@
 use raft_kernel::NodeId;
 use tokio::time::Instant;
 
-use super::{GRACE_TICKS, Place, Progress, READ_CHARTER, SILENCE, refused};
-use crate::machine::Machine;
-use crate::node::admission::{Findings, Seats, Verdict};
-use crate::node::builder::Builder;
-use crate::node::charter::is_valid;
-use crate::node::founding::Consent;
-use crate::node::start::{StartError, StartErrorKind};
+use super::{GRACE_TICKS, Joiner, Place, Progress, READ_CHARTER, SILENCE, refused};
+use crate::membership::admission::{Findings, Seats, Verdict};
+use crate::membership::charter::is_valid;
+use crate::membership::founding::Consent;
 use crate::replica::{Member, is_address};
-use crate::store::open::Stores;
+use crate::start_error::{StartError, StartErrorKind};
+use crate::store::StableStore;
 use crate::transport::{
     Hello, JoinAnswer, JoinRequest, NoConnection, Peer, Question, Reply, Survey, Transport, ask,
     ask_if_supported, survey,
@@ -20,18 +18,18 @@ use crate::transport::{
 /// The maximum number of addresses that a new node probes because a member has named them.
 const MAX_UNLISTED: usize = 64;
 
-impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
+impl<T: Transport> Joiner<T> {
     /// Makes one attempt to enter `cluster`, whose member at the address `first` is running.
     pub(super) async fn enter(
         &self,
         (first, cluster): (&str, u64),
         found: &Survey,
-        consent: &Consent<'_, S::Stable>,
+        consent: &Consent<'_, impl StableStore>,
         member: &Member,
         progress: &mut Progress,
     ) -> Result<Option<Place>, StartError> {
         let findings = self.inquire(cluster, found, member).await;
-        let verdict = findings.judge(self.intent(), self.token, &self.bootstrap_with);
+        let verdict = findings.judge(self.intent, self.token, &self.bootstrap_with);
         if let Verdict::StayOut(why) = verdict {
             let since = progress.unexpected_since.get_or_insert_with(Instant::now);
             if since.elapsed() >= GRACE_TICKS * self.tick {

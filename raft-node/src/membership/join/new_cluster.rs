@@ -3,17 +3,15 @@
 use raft_kernel::NodeId;
 use tokio::time::Instant;
 
-use super::{GRACE_TICKS, Place, Progress, READ_CHARTER, report_waiting};
+use super::{GRACE_TICKS, Joiner, Place, Progress, READ_CHARTER, report_waiting};
 use crate::core::ELECTION_TICKS;
-use crate::machine::Machine;
-use crate::node::admission::{FOUNDER, Seats, tokens_match};
-use crate::node::builder::Builder;
-use crate::node::charter::{draft, is_valid, latest, propose};
-use crate::node::founding::Consent;
-use crate::node::start::StartError;
+use crate::membership::admission::{FOUNDER, Seats, tokens_match};
+use crate::membership::charter::{draft, is_valid, latest, propose};
+use crate::membership::founding::Consent;
 use crate::replica::Member;
+use crate::start_error::StartError;
+use crate::store::StableStore;
 use crate::store::charter::{Ballots, Charter};
-use crate::store::open::Stores;
 use crate::transport::{
     Hello, Peer, Proposal, Question, Reply, Survey, Transport, ask_if_supported,
 };
@@ -35,12 +33,12 @@ struct Attendance {
     token: Option<u32>,
 }
 
-impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
+impl<T: Transport> Joiner<T> {
     /// Makes one attempt to found a cluster. `found` contains no member of one.
     pub(super) async fn try_to_found(
         &self,
         found: &Survey,
-        consent: &Consent<'_, S::Stable>,
+        consent: &Consent<'_, impl StableStore>,
         member: &Member,
         progress: &mut Progress,
     ) -> Result<Option<Place>, StartError> {
@@ -59,7 +57,7 @@ impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
         if !self.is_time_to_found(&present, needed, progress) {
             return Ok(None);
         }
-        let takes_seat = self.preferences().takes_seat;
+        let takes_seat = self.takes_seat;
         let has_seats = takes_seat
             && found.size > 1
             && present.acceptors.len() == present.voters.len() + present.followers;
@@ -185,7 +183,7 @@ impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
     async fn ask_acceptors(
         &self,
         (found, present): (&Survey, &Attendance),
-        consent: &Consent<'_, S::Stable>,
+        consent: &Consent<'_, impl StableStore>,
         hello: &Hello,
         proposal: Proposal,
     ) -> Result<Vec<Ballots>, StartError> {

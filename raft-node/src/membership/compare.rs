@@ -22,8 +22,9 @@ use raft_kernel::NodeId;
 use tokio::sync::watch;
 use tokio::time::sleep;
 
-use super::membership::{Control, Membership};
-use super::start::{StartError, StartErrorKind};
+use super::changes::Membership;
+use crate::control::Control;
+use crate::start_error::{StartError, StartErrorKind};
 use crate::store::Stable;
 use crate::transport::{Local, Peer, Survey, Transport, probe, survey};
 
@@ -44,19 +45,19 @@ const RESTORED_LISTENING: Duration = Duration::from_millis(1300);
 const RIVALS: &str = "other-cluster.txt";
 
 /// What a node needs for the comparison.
-pub(super) struct Comparison<T> {
-    pub(super) transport: T,
-    pub(super) local: Arc<Local>,
-    pub(super) directory: PathBuf,
-    pub(super) tick: Duration,
+pub(crate) struct Comparison<T> {
+    pub(crate) transport: T,
+    pub(crate) local: Arc<Local>,
+    pub(crate) directory: PathBuf,
+    pub(crate) tick: Duration,
     /// Whether the operator has chosen the node's port. A port that the system has chosen may have
     /// belonged to any other node.
-    pub(super) has_fixed_address: bool,
+    pub(crate) has_fixed_address: bool,
 }
 
 impl<T: Transport> Comparison<T> {
     /// Fails if a new node without a list must not found a cluster.
-    pub(super) async fn before_founding(&self) -> Result<(), StartError> {
+    pub(crate) async fn before_founding(&self) -> Result<(), StartError> {
         let was_refused = self.wait_for_rivals(&[]).await;
         self.listen(if was_refused {
             RESTORED_LISTENING
@@ -69,7 +70,7 @@ impl<T: Transport> Comparison<T> {
     }
 
     /// Fails if a node with the stored addresses `contacts` must not start.
-    pub(super) async fn before_start(
+    pub(crate) async fn before_start(
         &self,
         listed: &[String],
         contacts: &BTreeMap<NodeId, String>,
@@ -161,7 +162,7 @@ impl<T: Transport> Comparison<T> {
     }
 
     /// Stops the node once it must not run any more.
-    pub(super) async fn keep_comparing(
+    pub(crate) async fn keep_comparing(
         self,
         membership: Membership,
         listed: watch::Receiver<Vec<String>>,
@@ -242,7 +243,7 @@ impl<T: Transport> Comparison<T> {
 }
 
 /// Fails if another process with this node's identity runs at `address`.
-pub(super) async fn check_twin<T: Transport>(
+pub(crate) async fn check_twin<T: Transport>(
     transport: &T,
     local: &Local,
     address: &str,

@@ -16,7 +16,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use raft_kernel::{Index, NodeId};
 
-use super::membership::SharedState;
+use crate::control::SharedState;
 use crate::disk::RealDirectory;
 use crate::replica::{Admission, Member};
 use crate::store::charter::Charter;
@@ -24,28 +24,28 @@ use crate::store::{PeerFile, PeerStore, StoreError};
 use crate::transport::View;
 
 /// The id of the node that has drafted the [`Charter`].
-pub(super) const FOUNDER: NodeId = 1;
+pub(crate) const FOUNDER: NodeId = 1;
 
 /// The addresses of the initial members. Empty if the cluster began with a single voter, or if this
 /// node has joined later.
-pub(super) type Seats = BTreeMap<NodeId, String>;
+pub(crate) type Seats = BTreeMap<NodeId, String>;
 
-/// See [`Builder::removed_addresses`](super::Builder::removed_addresses).
-pub(super) type Removed = dyn Fn() -> Option<Vec<String>> + Send + Sync;
+/// See [`Builder::removed_addresses`](crate::Builder::removed_addresses).
+pub(crate) type Removed = dyn Fn() -> Option<Vec<String>> + Send + Sync;
 
-/// See [`Builder::planned_moves`](super::Builder::planned_moves).
-pub(super) type Moves = dyn Fn(&str) -> Option<String> + Send + Sync;
+/// See [`Builder::planned_moves`](crate::Builder::planned_moves).
+pub(crate) type Moves = dyn Fn(&str) -> Option<String> + Send + Sync;
 
 fn seat_file(directory: &Path) -> Result<PeerFile<RealDirectory>, StoreError> {
     let directory = RealDirectory::open(directory).map_err(StoreError::new)?;
     Ok(PeerFile::initial_members(directory))
 }
 
-pub(super) fn load_seats(directory: &Path) -> Result<Seats, StoreError> {
+pub(crate) fn load_seats(directory: &Path) -> Result<Seats, StoreError> {
     seat_file(directory)?.load()
 }
 
-pub(super) fn save_seats(directory: &Path, seats: &Seats) -> Result<(), StoreError> {
+pub(crate) fn save_seats(directory: &Path, seats: &Seats) -> Result<(), StoreError> {
     let mut file = seat_file(directory)?;
     // An interrupted start may have left other seats.
     if file.load()? == *seats {
@@ -56,7 +56,7 @@ pub(super) fn save_seats(directory: &Path, seats: &Seats) -> Result<(), StoreErr
 
 /// The contexts of the first entries of a cluster. All initial members write these entries, so the
 /// encoding must never change.
-pub(super) fn first_entries(cluster: u64, seats: &Seats) -> Vec<(NodeId, Bytes)> {
+pub(crate) fn first_entries(cluster: u64, seats: &Seats) -> Vec<(NodeId, Bytes)> {
     let entry = |(id, address): (NodeId, String)| {
         let context = if id == FOUNDER {
             let founder = Member {
@@ -74,26 +74,26 @@ pub(super) fn first_entries(cluster: u64, seats: &Seats) -> Vec<(NodeId, Bytes)>
 }
 
 /// Whether two nodes may belong to the same cluster. A node without a token matches any other.
-pub(super) fn tokens_match(one: Option<u32>, other: Option<u32>) -> bool {
+pub(crate) fn tokens_match(one: Option<u32>, other: Option<u32>) -> bool {
     one.zip(other).is_none_or(|(one, other)| one == other)
 }
 
 /// The parts of a member's [`View`] that are not in its [`SharedState`].
 #[derive(Default)]
-pub(super) struct Policy {
-    pub(super) token: Option<u32>,
-    pub(super) listed: Vec<String>,
-    pub(super) seats: Seats,
-    pub(super) charter: Option<Charter>,
-    pub(super) removed: Option<Arc<Removed>>,
-    pub(super) moves: Option<Arc<Moves>>,
+pub(crate) struct Policy {
+    pub(crate) token: Option<u32>,
+    pub(crate) listed: Vec<String>,
+    pub(crate) seats: Seats,
+    pub(crate) charter: Option<Charter>,
+    pub(crate) removed: Option<Arc<Removed>>,
+    pub(crate) moves: Option<Arc<Moves>>,
     /// The commit index when the node started.
-    pub(super) replay_to: Index,
+    pub(crate) replay_to: Index,
 }
 
 impl Policy {
     /// The members that are about to move, with their new addresses.
-    pub(super) fn planned_moves(&self, shared: &SharedState) -> Vec<(NodeId, String)> {
+    pub(crate) fn planned_moves(&self, shared: &SharedState) -> Vec<(NodeId, String)> {
         let members = shared.members.iter();
         members
             .filter_map(|(id, it)| Some((*id, self.moves.as_ref()?(&it.address)?)))
@@ -101,7 +101,7 @@ impl Policy {
     }
 
     /// Returns `None` while the member replays its log, or has yet to receive it.
-    pub(super) fn view(&self, shared: &SharedState, applied: Index) -> Option<View> {
+    pub(crate) fn view(&self, shared: &SharedState, applied: Index) -> Option<View> {
         if applied < self.replay_to || shared.members.is_empty() {
             return None;
         }
@@ -135,7 +135,7 @@ impl Policy {
 
 /// Why a new node is looking for a cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Intent {
+pub(crate) enum Intent {
     /// It is an initial member of a new cluster.
     Found,
     /// Its permanent settings point to an existing cluster.
@@ -146,26 +146,26 @@ pub(super) enum Intent {
 
 /// What a new node has learned from the running members.
 #[derive(Default)]
-pub(super) struct Findings {
+pub(crate) struct Findings {
     /// The views of the members that have one.
-    pub(super) views: Vec<View>,
+    pub(crate) views: Vec<View>,
     /// The nodes that each member has heard from, by the address of that member.
-    pub(super) peers: BTreeMap<String, Vec<(NodeId, String)>>,
+    pub(crate) peers: BTreeMap<String, Vec<(NodeId, String)>>,
     /// Whether a member is starting, or did not answer all questions.
-    pub(super) is_incomplete: bool,
+    pub(crate) is_incomplete: bool,
     /// The addresses that lead to the new node.
-    pub(super) own: Vec<String>,
+    pub(crate) own: Vec<String>,
     /// The incarnation of the new node.
-    pub(super) incarnation: u64,
+    pub(crate) incarnation: u64,
     /// The charter of the cluster, if a member has one.
-    pub(super) charter: Option<Charter>,
+    pub(crate) charter: Option<Charter>,
     /// Whether a member runs an older release, which has no view.
-    pub(super) has_older_member: bool,
+    pub(crate) has_older_member: bool,
 }
 
 /// What a new node does next.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) enum Verdict {
+pub(crate) enum Verdict {
     /// It starts as the voter with this id.
     TakeSeat(NodeId),
     /// It asks a member to add it through the log.
@@ -178,24 +178,24 @@ pub(super) enum Verdict {
 
 impl Findings {
     /// The most recent view.
-    pub(super) fn view(&self) -> Option<&View> {
+    pub(crate) fn view(&self) -> Option<&View> {
         self.views.iter().max_by_key(|view| view.applied)
     }
 
     /// The most common token among the members.
-    pub(super) fn token(&self) -> Option<u32> {
+    pub(crate) fn token(&self) -> Option<u32> {
         let tokens = || self.views.iter().filter_map(|view| view.token);
         tokens().max_by_key(|token| tokens().filter(|it| it == token).count())
     }
 
     /// The nodes that any member has heard from.
-    pub(super) fn known(&self) -> impl Iterator<Item = &(NodeId, String)> {
+    pub(crate) fn known(&self) -> impl Iterator<Item = &(NodeId, String)> {
         self.peers.values().flatten()
     }
 
     /// Whether the member at `address` is unaware that the new node's seat was taken before, and
     /// would give it away again.
-    pub(super) fn is_unaware(&self, address: &str) -> bool {
+    pub(crate) fn is_unaware(&self, address: &str) -> bool {
         let is_own_seat = |(id, at): &(NodeId, String)| {
             self.own.contains(at) && self.view().is_some_and(|it| it.open_seats.contains(id))
         };
@@ -204,7 +204,7 @@ impl Findings {
     }
 
     /// Whether a member has run at the new node's address.
-    pub(super) fn has_predecessor(&self) -> bool {
+    pub(crate) fn has_predecessor(&self) -> bool {
         self.known().any(|(id, address)| {
             // A member that lags behind may still know a node that was removed.
             self.own.contains(address) && self.view().is_none_or(|it| it.roster.contains_key(id))
@@ -212,7 +212,7 @@ impl Findings {
     }
 
     /// Applies the rule to a node with this token and this list of initial members.
-    pub(super) fn judge(&self, intent: Intent, token: Option<u32>, listed: &[String]) -> Verdict {
+    pub(crate) fn judge(&self, intent: Intent, token: Option<u32>, listed: &[String]) -> Verdict {
         const UNEXPECTED: &str = "its cluster expects no member at this node's address. Either \
             this node was removed, or its list of initial members names a member of another cluster";
         let is_own = |address: &String| self.own.contains(address);

@@ -7,20 +7,19 @@ use std::collections::BTreeMap;
 
 use raft_kernel::{Change, ConfChange, NodeId};
 
-use super::Node;
-use super::membership::SharedState;
+use super::changes::Membership;
+use crate::control::{Ask, SharedState};
 use crate::core::{Error, Reason};
-use crate::machine::Machine;
 use crate::replica::{Admission, Member};
 use crate::transport::{Host, NO_ADDRESS, Question, Reply};
 
-/// When a member with a [reserved](Node::reserve) id becomes a voter.
+/// When a member with a [reserved](crate::Node::reserve) id becomes a voter.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Promotion {
     /// Like any other node that joins.
     Automatic,
-    /// When [`Node::promote`] is called for it.
+    /// When [`Node::promote`](crate::Node::promote) is called for it.
     Manual,
 }
 
@@ -34,14 +33,14 @@ pub struct RosterEntry {
     pub has_joined: bool,
     /// Whether it is a voter.
     pub is_voter: bool,
-    /// Whether it stays a learner until [`Node::promote`] is called for it.
+    /// Whether it stays a learner until [`Node::promote`](crate::Node::promote) is called for it.
     pub is_held: bool,
 }
 
-impl<M: Machine> Node<M> {
-    /// The members and the reserved ids, as of the last entry that this node has applied.
-    pub fn roster(&self) -> BTreeMap<NodeId, RosterEntry> {
-        let shared = self.membership.shared.borrow();
+impl Membership {
+    /// See [`Node::roster`](crate::Node::roster).
+    pub(crate) fn roster(&self) -> BTreeMap<NodeId, RosterEntry> {
+        let shared = self.shared.borrow();
         let joined = shared.members.iter().map(|(id, it)| (id, &it.address));
         let entries = joined.chain(&shared.admissions.reserved);
         let entries = entries.map(|(id, address)| {
@@ -56,19 +55,16 @@ impl<M: Machine> Node<M> {
         entries.collect()
     }
 
-    /// Returns the id that the node at `address` will have when it joins. [`remove`](Node::remove)
-    /// withdraws the reservation.
-    ///
-    /// Releases of this crate without this method misread a reservation. If members may run such a
-    /// release, wait for a [cluster version](Machine::CLUSTER_VERSIONS) that excludes them.
-    ///
-    /// # Errors
-    /// [`Reason::Impossible`] if the address is invalid or in use.
-    pub async fn reserve(&self, address: &str, promotion: Promotion) -> Result<NodeId, Error> {
+    /// See [`Node::reserve`](crate::Node::reserve).
+    pub(crate) async fn reserve(
+        &self,
+        address: &str,
+        promotion: Promotion,
+    ) -> Result<NodeId, Error> {
         let context = reservation(address, promotion)?;
-        let first_new = self.membership.shared.borrow().highest_id + 1;
+        let first_new = self.shared.borrow().highest_id + 1;
         let mut given = 0;
-        let reserving = self.membership.propose_until(|shared| {
+        let reserving = self.propose_until(|shared| {
             match user_of(shared, address) {
                 Some(id) if id < first_new => Err(in_use(address, id)),
                 Some(id) => {
@@ -86,11 +82,8 @@ impl<M: Machine> Node<M> {
         Ok(given)
     }
 
-    /// Changes the address for which `id` is reserved.
-    ///
-    /// # Errors
-    /// [`Reason::Impossible`] if the id is not reserved, or if the address is invalid or in use.
-    pub async fn move_reservation(&self, id: NodeId, address: &str) -> Result<(), Error> {
+    /// See [`Node::move_reservation`](crate::Node::move_reservation).
+    pub(crate) async fn move_reservation(&self, id: NodeId, address: &str) -> Result<(), Error> {
         // A held id stays held, whatever a later reservation says.
         let context = reservation(address, Promotion::Automatic)?;
         let moving = |shared: &SharedState| match user_of(shared, address) {
@@ -102,26 +95,27 @@ impl<M: Machine> Node<M> {
             }
             None => Err(format!("id {id} is not reserved")),
         };
-        self.membership.propose_until(moving).await
+        self.propose_until(moving).await
     }
 
-    /// Makes a learner a voter, if it is running and lacks at most `max_lag` committed entries.
-    ///
-    /// # Errors
-    /// [`Reason::Impossible`] if the learner is not ready, or if the leader does not confirm that it
-    /// is.
-    pub async fn promote(&self, id: NodeId, max_lag: u64) -> Result<(), Error> {
+    /// See [`Node::promote`](crate::Node::promote).
+    pub(crate) async fn promote_if_caught_up(
+        &self,
+        id: NodeId,
+        max_lag: u64,
+        (own, ask): (NodeId, &Ask),
+    ) -> Result<(), Error> {
         let not_ready = |why: &str| Error::NotDone(Reason::Impossible(format!("node {id} {why}")));
-        let member = self.membership.shared.borrow().members.get(&id).cloned();
+        let member = self.shared.borrow().members.get(&id).cloned();
         let member = member.ok_or_else(|| not_ready("has not joined"))?;
         // An open connection proves little: it outlives a pause of the learner by seconds.
-        if id != self.id() && self.ask_member(id, Question::Ping).await != Some(Reply::Pong) {
+        if id != own && self.ask_member(ask, id, Question::Ping).await != Some(Reply::Pong) {
             return Err(not_ready("does not answer"));
         }
-        let leader = self.membership.shared.borrow().leader;
+        let leader = self.shared.borrow().leader;
         let lag = match leader {
-            Some(leader) if leader == self.id() => self.membership.lag(id).await,
-            Some(leader) => match self.ask_member(leader, Question::Lag(id)).await {
+            Some(leader) if leader == own => self.lag(id).await,
+            Some(leader) => match self.ask_member(ask, leader, Question::Lag(id)).await {
                 Some(Reply::Lag(lag)) => lag,
                 _ => None,
             },
@@ -130,12 +124,17 @@ impl<M: Machine> Node<M> {
         if lag.is_none_or(|lag| lag > max_lag) {
             return Err(not_ready("is not known to have caught up"));
         }
-        self.membership.promote(id, &member, None).await
+        self.promote(id, &member, None).await
     }
 
-    pub(super) async fn ask_member(&self, id: NodeId, question: Question) -> Option<Reply> {
-        let address = self.membership.connected_at(id).await?;
-        (self.ask)(id, address, question).await.ok()
+    pub(crate) async fn ask_member(
+        &self,
+        ask: &Ask,
+        id: NodeId,
+        question: Question,
+    ) -> Option<Reply> {
+        let address = self.connected_at(id).await?;
+        ask(id, address, question).await.ok()
     }
 }
 

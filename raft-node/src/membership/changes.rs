@@ -12,11 +12,10 @@ use tokio::sync::{mpsc, oneshot, watch};
 use tokio::time::{Instant, timeout_at};
 
 use super::admission::Policy;
-use super::{Replication, Status};
+use crate::control::{Control, SharedState};
 use crate::core::{Error, Reason};
 use crate::divergence::Comparison;
-use crate::replica::{Admission, Admissions, Member, Members};
-use crate::stop::StopKind;
+use crate::replica::{Admission, Member};
 use crate::store::charter::Charter;
 use crate::transport::{Host, JoinAnswer, JoinRequest, NO_ADDRESS, View};
 use crate::work::Sample;
@@ -28,69 +27,7 @@ const TIMEOUT: Duration = Duration::from_secs(10);
 /// refused because another change was in progress.
 const RETRY_PAUSE: Duration = Duration::from_millis(300);
 
-/// A request that does not depend on the type of the state machine.
-pub(super) enum Control {
-    /// Propose a membership change, once.
-    Change(ConfChange),
-    /// Propose a membership change if this node is still the leader, and still has the term and the
-    /// configuration recorded in the `Replication`. Return whether that condition holds.
-    ChangeIf(Box<Replication>, ConfChange, oneshot::Sender<bool>),
-    /// Return what a leader knows about the members.
-    Replication(oneshot::Sender<Option<Replication>>),
-    /// Answer once this node has applied all entries that are committed now.
-    CatchUp(oneshot::Sender<Result<(), Error>>),
-    /// Transfer leadership.
-    Transfer(NodeId),
-    /// Return the status.
-    Status(oneshot::Sender<Status>),
-    /// Return the connected members, including this node.
-    Reachable(oneshot::Sender<BTreeSet<NodeId>>),
-    /// Return the known addresses of the peers.
-    Addresses(oneshot::Sender<Vec<(NodeId, String)>>),
-    /// Return the address that this peer has announced, if there is a connection to it.
-    ConnectedAt(NodeId, oneshot::Sender<Option<String>>),
-    /// Return the digest of the state at this entry, or drop the sender.
-    Sample(Index, oneshot::Sender<Sample>),
-    /// Record the result of a comparison of states.
-    Compared(Comparison),
-    /// Stop the node.
-    Stop,
-    /// Stop the node, because it has left the cluster.
-    Left,
-    /// Stop the node, because another node has removed it.
-    Removed,
-    /// Stop the node, because it must not run for this reason.
-    Fail(String),
-}
-
-/// The state that a node publishes whenever it changes.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(super) struct SharedState {
-    pub(super) members: BTreeMap<NodeId, Member>,
-    pub(super) admissions: Admissions,
-    pub(super) conf_state: ConfState,
-    /// The highest id ever assigned to a member.
-    pub(super) highest_id: NodeId,
-    pub(super) leader: Option<NodeId>,
-    /// Why the node has stopped, if it has.
-    pub(super) stopped: Option<String>,
-    /// The cause of that stop.
-    pub(super) stop_kind: StopKind,
-}
-
 impl SharedState {
-    /// Whether node `id` is known to be no member any more.
-    pub(super) fn has_left(&self, id: NodeId) -> bool {
-        id <= self.highest_id
-            && !self.members.contains_key(&id)
-            && !self.admissions.reserved.contains_key(&id)
-    }
-
-    /// Whether `id` belongs to an initial member whose node is not in the log yet.
-    pub(super) fn is_open_seat(&self, id: NodeId) -> bool {
-        self.admissions.reserved.contains_key(&id) && !self.conf_state.learners.contains(&id)
-    }
-
     /// The members other than `member` that have its address.
     fn at_address_of(&self, member: &Member) -> Vec<NodeId> {
         let is_other = |other: &Member| other.address == member.address && other != member;
@@ -116,53 +53,34 @@ impl SharedState {
         let mut known = self.members.iter();
         known.find_map(|(id, it)| (it.incarnation == member.incarnation).then_some(*id))
     }
-
-    /// Whether a change in progress removes node `id` from the voters. The node must not request
-    /// promotion meanwhile, because that could undo its removal.
-    pub(super) fn is_leaving(&self, id: NodeId) -> bool {
-        let conf_state = &self.conf_state;
-        conf_state.voters_outgoing.contains(&id) && !conf_state.voters.contains(&id)
-    }
-}
-
-impl From<Members> for SharedState {
-    fn from(members: Members) -> Self {
-        SharedState {
-            members: members.by_id,
-            admissions: members.admissions,
-            conf_state: members.conf_state,
-            highest_id: members.highest_id,
-            ..SharedState::default()
-        }
-    }
 }
 
 /// Changes the membership through a running node. Cheap to clone.
 #[derive(Clone)]
-pub(super) struct Membership {
-    pub(super) cluster: u64,
+pub(crate) struct Membership {
+    pub(crate) cluster: u64,
     /// Whether this node asks to become a voter whenever it is a learner.
-    pub(super) asks_for_vote: bool,
-    pub(super) policy: Arc<Policy>,
-    pub(super) control: mpsc::Sender<Control>,
-    pub(super) shared: watch::Receiver<SharedState>,
+    pub(crate) asks_for_vote: bool,
+    pub(crate) policy: Arc<Policy>,
+    pub(crate) control: mpsc::Sender<Control>,
+    pub(crate) shared: watch::Receiver<SharedState>,
 }
 
 impl Membership {
     /// Whether this node, whose id is `id`, has the role that it wants: it is either a voter, or a
     /// learner that does not request promotion.
-    pub(super) fn has_wanted_role(&self, shared: &SharedState, id: NodeId) -> bool {
+    pub(crate) fn has_wanted_role(&self, shared: &SharedState, id: NodeId) -> bool {
         shared.members.contains_key(&id)
             && (shared.conf_state.voters.contains(&id) || !self.wants_vote(shared, id))
     }
 
     /// Whether this node, whose id is `id`, requests promotion if it is a learner.
-    pub(super) fn wants_vote(&self, shared: &SharedState, id: NodeId) -> bool {
+    pub(crate) fn wants_vote(&self, shared: &SharedState, id: NodeId) -> bool {
         self.asks_for_vote && !shared.admissions.held.contains(&id)
     }
 
     /// Proposes the changes that `next` returns, until it returns `None` or fails.
-    pub(super) async fn propose_until(
+    pub(crate) async fn propose_until(
         &self,
         mut next: impl FnMut(&SharedState) -> Result<Option<ConfChange>, String>,
     ) -> Result<(), Error> {
@@ -250,7 +168,7 @@ impl Membership {
     ///
     /// The change also removes earlier members with the same address that do not answer. The node
     /// has then lost its directory, and its former self would count as a failed voter forever.
-    pub(super) async fn promote(
+    pub(crate) async fn promote(
         &self,
         id: NodeId,
         member: &Member,
@@ -281,7 +199,7 @@ impl Membership {
     }
 
     /// Publishes a member's current address in the log.
-    pub(super) async fn announce(&self, id: NodeId, member: &Member) -> Result<(), Error> {
+    pub(crate) async fn announce(&self, id: NodeId, member: &Member) -> Result<(), Error> {
         self.propose_until(|shared| {
             let is_known = shared.members.get(&id).is_none_or(|known| known == member)
                 && !shared.is_open_seat(id);
@@ -316,7 +234,7 @@ impl Membership {
 
     /// Removes a member. Unless `anyway` is set, fails if the remaining voters would have no
     /// reachable majority.
-    pub(super) async fn remove_member(&self, id: NodeId, anyway: bool) -> Result<(), Error> {
+    pub(crate) async fn remove_member(&self, id: NodeId, anyway: bool) -> Result<(), Error> {
         let reachable = self.reachable().await;
         self.propose_until(|shared| {
             if !shared.conf_state.contains(id) {
@@ -330,6 +248,11 @@ impl Membership {
         .await
     }
 
+    pub(crate) fn stop_reason(&self) -> Reason {
+        let why = self.shared.borrow().stopped.clone();
+        Reason::Stopped(why.unwrap_or_else(|| "a stop was requested".to_owned()))
+    }
+
     async fn catch_up(&self) -> Result<(), Error> {
         let (answer, result) = oneshot::channel();
         let _ = self.control.send(Control::CatchUp(answer)).await;
@@ -340,14 +263,14 @@ impl Membership {
     }
 
     /// The address that a peer has announced, if there is a connection to it.
-    pub(super) async fn connected_at(&self, id: NodeId) -> Option<String> {
+    pub(crate) async fn connected_at(&self, id: NodeId) -> Option<String> {
         let (answer, connected) = oneshot::channel();
         let _ = self.control.send(Control::ConnectedAt(id, answer)).await;
         connected.await.ok()?
     }
 
     /// The connected members, including this node.
-    pub(super) async fn reachable(&self) -> BTreeSet<NodeId> {
+    pub(crate) async fn reachable(&self) -> BTreeSet<NodeId> {
         let (answer, reachable) = oneshot::channel();
         let _ = self.control.send(Control::Reachable(answer)).await;
         reachable.await.unwrap_or_default()

@@ -15,7 +15,7 @@ use crate::transport::{Proposal, Survey};
 
 /// Drafts a charter with a seat for `founder` and for each of its peers, unless one of them has no
 /// valid address. The peers at the addresses `present` hold their seats.
-pub(super) fn draft(founder: &Member, found: &Survey, present: &[String]) -> Option<Charter> {
+pub(crate) fn draft(founder: &Member, found: &Survey, present: &[String]) -> Option<Charter> {
     let mut charter = Charter {
         // `Identity::is_founder` and the first entry of the log rely on this.
         cluster: founder.incarnation,
@@ -33,7 +33,7 @@ pub(super) fn draft(founder: &Member, found: &Survey, present: &[String]) -> Opt
 }
 
 /// Whether a cluster can begin with a charter, which may come from another node.
-pub(super) fn is_valid(charter: &Charter) -> bool {
+pub(crate) fn is_valid(charter: &Charter) -> bool {
     let mut seats = (FOUNDER..).zip(&charter.seats);
     charter.cluster != 0
         && charter.seat_of(charter.cluster) == Some(FOUNDER)
@@ -42,7 +42,7 @@ pub(super) fn is_valid(charter: &Charter) -> bool {
 }
 
 /// Returns a node's ballots after a proposal.
-pub(super) fn respond(mut ballots: Ballots, proposal: Proposal) -> Ballots {
+pub(crate) fn respond(mut ballots: Ballots, proposal: Proposal) -> Ballots {
     match proposal {
         Proposal::Prepare(ballot) => ballots.promised = ballots.promised.max(ballot),
         // Paxos would also accept a higher ballot. But a node that has not promised it may have lost
@@ -56,14 +56,14 @@ pub(super) fn respond(mut ballots: Ballots, proposal: Proposal) -> Ballots {
 }
 
 /// The accepted charter with the highest ballot.
-pub(super) fn latest(answers: &[Ballots]) -> Option<&Charter> {
+pub(crate) fn latest(answers: &[Ballots]) -> Option<&Charter> {
     let accepted = answers.iter().filter_map(|it| it.accepted.as_ref());
     Some(&accepted.max_by_key(|(ballot, _)| ballot)?.1)
 }
 
 /// Makes one attempt to get `charter` chosen among `size` nodes, whose ballots were `before`.
 /// `ask_all` sends a proposal to the running nodes, including the proposer, and returns their ballots.
-pub(super) async fn propose<E, F: Future<Output = Result<Vec<Ballots>, E>>>(
+pub(crate) async fn propose<E, F: Future<Output = Result<Vec<Ballots>, E>>>(
     (proposer, charter): (u64, &Charter),
     (size, before): (usize, &[Ballots]),
     ask_all: impl Fn(Proposal) -> F,

@@ -5,6 +5,7 @@ mod new_cluster;
 
 use std::collections::BTreeMap;
 use std::io::Write;
+use std::path::PathBuf;
 use std::time::Duration;
 
 use raft_kernel::NodeId;
@@ -12,19 +13,17 @@ use tokio::sync::{mpsc, watch};
 use tokio::time::{Instant, sleep, timeout};
 use tracing::subscriber::NoSubscriber;
 
-use super::admission::{Seats, save_seats};
-use super::builder::Builder;
+use super::admission::{Intent, Seats, save_seats};
 use super::founding::Consent;
-use super::start::{StartError, StartErrorKind, failed, random, unusable};
 use crate::disk::RealDirectory;
-use crate::machine::Machine;
+use crate::random::random;
 use crate::replica::Member;
+use crate::start_error::{StartError, StartErrorKind, failed, unusable};
 use crate::store::charter::{Ballots, Charter};
-use crate::store::open::Stores;
-use crate::store::{Identity, Stable, token};
+use crate::store::{Identity, Stable, StableStore, token};
 use crate::transport::{
     FoundingRequest, Hello, NoConnection, Peer, Phase, Proposal, Question, Survey, Transport,
-    survey,
+    Versions, survey,
 };
 
 /// The shortest and the longest pause before asking the other nodes again, in milliseconds.
@@ -42,6 +41,21 @@ static READ_CHARTER: Question = Question::Charter(Proposal::Read);
 
 /// The addresses of the members of a cluster.
 type Contacts = Vec<(NodeId, String)>;
+
+/// The settings of a new node. See the methods of [`Builder`](crate::Builder).
+pub(crate) struct Joiner<T> {
+    pub(crate) directory: PathBuf,
+    pub(crate) transport: T,
+    pub(crate) id: Option<NodeId>,
+    pub(crate) join: Vec<String>,
+    pub(crate) bootstrap_with: Vec<String>,
+    pub(crate) intent: Intent,
+    pub(crate) token: Option<u32>,
+    pub(crate) takes_seat: bool,
+    pub(crate) tick: Duration,
+    pub(crate) join_timeout: Duration,
+    pub(crate) versions: Versions,
+}
 
 /// A new node's place in a cluster.
 struct Place {
@@ -107,11 +121,11 @@ impl Progress {
     }
 }
 
-impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
+impl<T: Transport> Joiner<T> {
     /// Makes a new node a member of a cluster. `begun` is what an interrupted start has saved.
-    pub(super) async fn begin(
+    pub(crate) async fn begin(
         &self,
-        (stable, begun): (&mut S::Stable, Option<Stable>),
+        (stable, begun): (&mut impl StableStore, Option<Stable>),
         member: &Member,
         (phase, requests): (&watch::Sender<Phase>, mpsc::Receiver<FoundingRequest>),
     ) -> Result<(Stable, Contacts), StartError> {
@@ -171,7 +185,7 @@ impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
     /// Asks the peers again and again, until this node can join a cluster or found one.
     async fn find_cluster(
         &self,
-        consent: &Consent<'_, S::Stable>,
+        consent: &Consent<'_, impl StableStore>,
         member: &Member,
         progress: &mut Progress,
     ) -> Result<Place, StartError> {

@@ -18,9 +18,9 @@ use tokio::task::JoinSet;
 use tokio::time::Instant;
 
 use super::charter::respond;
-use super::start::{StartError, failed, unusable};
 use crate::disk::RealDirectory;
 use crate::replica::Member;
+use crate::start_error::{StartError, failed, unusable};
 use crate::store::charter::{Ballots, CHOSEN, Charter};
 use crate::store::{Identity, Stable, StableStore};
 use crate::transport::{
@@ -34,7 +34,7 @@ const FOR_CHARTER: u64 = u64::MAX;
 
 /// The durable state of a node that belongs to no cluster yet. Such a node has no use for
 /// [`Stable::vote`], so that field holds the [`fingerprint`] of the founder that has its consent.
-pub(super) struct Consent<'a, S> {
+pub(crate) struct Consent<'a, S> {
     state: Mutex<State<'a, S>>,
     phase: &'a watch::Sender<Phase>,
 }
@@ -90,7 +90,7 @@ fn is_founder(vote: u64, member: &Member) -> bool {
 
 impl<'a, S: StableStore> Consent<'a, S> {
     /// Writes `saved`, whose cluster is 0, to the store.
-    pub(super) fn new(
+    pub(crate) fn new(
         (store, directory): (&'a mut S, RealDirectory),
         saved: Stable,
         phase: &'a watch::Sender<Phase>,
@@ -114,7 +114,7 @@ impl<'a, S: StableStore> Consent<'a, S> {
 
     /// Answers other new nodes. A node with `listed` initial members agrees only to one of
     /// them. Returns only if the store fails.
-    pub(super) async fn answer(
+    pub(crate) async fn answer(
         &self,
         mut requests: mpsc::Receiver<FoundingRequest>,
         listed: &[String],
@@ -155,7 +155,7 @@ impl<'a, S: StableStore> Consent<'a, S> {
     }
 
     /// Handles a proposal, and returns the ballots once they are durable.
-    pub(super) fn consider(&self, proposal: Proposal) -> Result<Ballots, StartError> {
+    pub(crate) fn consider(&self, proposal: Proposal) -> Result<Ballots, StartError> {
         let mut state = self.state();
         let is_free = state.saved.vote.is_none_or(|vote| vote == FOR_CHARTER);
         if is_free && *self.phase.borrow() == Phase::New {
@@ -175,24 +175,24 @@ impl<'a, S: StableStore> Consent<'a, S> {
     }
 
     /// When this node last agreed to a proposal of another one.
-    pub(super) fn approached_at(&self) -> Option<Instant> {
+    pub(crate) fn approached_at(&self) -> Option<Instant> {
         self.state().approached_at
     }
 
     /// Stores the charter that was chosen.
-    pub(super) fn learn(&self, charter: Charter) -> Result<(), StartError> {
+    pub(crate) fn learn(&self, charter: Charter) -> Result<(), StartError> {
         let mut state = self.state();
         let (promised, accepted) = (state.ballots.promised, Some((CHOSEN, charter)));
         state.set_ballots(Ballots { promised, accepted })
     }
 
     /// Whether another node, or a charter, has this node's consent.
-    pub(super) fn is_given(&self) -> bool {
+    pub(crate) fn is_given(&self) -> bool {
         self.state().saved.vote.is_some()
     }
 
     /// Runs a survey, and takes the consent back if the survey shows that it was not used.
-    pub(super) async fn review(
+    pub(crate) async fn review(
         &self,
         survey: impl Future<Output = Survey>,
     ) -> Result<Survey, StartError> {
@@ -219,7 +219,7 @@ impl<'a, S: StableStore> Consent<'a, S> {
 
     /// Asks the nodes at `addresses` for their consent, and returns whether `needed` of them have
     /// agreed. If so, this node must found the cluster, and it refuses all other founders.
-    pub(super) async fn collect<T: Transport>(
+    pub(crate) async fn collect<T: Transport>(
         &self,
         transport: &T,
         own: &Hello,
@@ -247,12 +247,12 @@ impl<'a, S: StableStore> Consent<'a, S> {
     }
 
     /// Whether this node may have asked to join a cluster, in this run or an earlier one.
-    pub(super) fn is_joining(&self) -> bool {
+    pub(crate) fn is_joining(&self) -> bool {
         self.state().saved.identity.node == 0
     }
 
     /// Records that this node asks to join a cluster.
-    pub(super) fn set_joining(&self) -> Result<(), StartError> {
+    pub(crate) fn set_joining(&self) -> Result<(), StartError> {
         let mut state = self.state();
         let mut saved = state.saved;
         if std::mem::take(&mut saved.identity.node) == 0 {
@@ -262,7 +262,7 @@ impl<'a, S: StableStore> Consent<'a, S> {
     }
 
     /// Saves the identity of the new member.
-    pub(super) fn finish(&self, identity: Identity) -> Result<Stable, StartError> {
+    pub(crate) fn finish(&self, identity: Identity) -> Result<Stable, StartError> {
         let stable = Stable {
             identity,
             term: 0,
@@ -276,7 +276,7 @@ impl<'a, S: StableStore> Consent<'a, S> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::node::charter::draft;
+    use crate::membership::charter::draft;
     use crate::store::StableFile;
     use crate::testing::{Fate, SimulatedDirectory};
 
