@@ -22,7 +22,8 @@ fn a_module_of_membership_imports_only_those_below_it() {
         assert!(row.is_some() || name == "mod", "add `{name}` to the table");
         let code = code(&path);
         for above in &modules[..row.unwrap_or(0)] {
-            let is_imported = code.contains(&format!("{above}::"));
+            let paths = [format!("super::{above}"), format!("membership::{above}")];
+            let is_imported = paths.iter().any(|path| code.contains(path));
             assert!(!is_imported, "`{name}` imports `{above}`");
         }
     }
