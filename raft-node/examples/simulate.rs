@@ -108,9 +108,17 @@ fn parse_options(arguments: impl Iterator<Item = String>) -> Result<Option<Optio
 }
 
 fn run_seed(seed: u64, trace: bool) -> Result<(Tally, UpgradeTally), Broken> {
-    let tally = run(seed, trace)?;
-    let upgrades = seed.is_multiple_of(10).then(|| run_upgrade(seed, trace));
-    Ok((tally, upgrades.transpose()?.unwrap_or_default()))
+    let result = std::panic::catch_unwind(|| {
+        let tally = run(seed, trace)?;
+        let upgrades = seed.is_multiple_of(10).then(|| run_upgrade(seed, trace));
+        Ok((tally, upgrades.transpose()?.unwrap_or_default()))
+    });
+    result.unwrap_or_else(|_| {
+        let what = "the run has panicked, with the message above. To replay a failed assertion, \
+                    set CARGO_PROFILE_RELEASE_DEBUG_ASSERTIONS=true";
+        let what = what.to_owned();
+        Err(Broken { seed, at: 0, what })
+    })
 }
 
 /// Runs the seeds on all cores. Returns the totals, and the failure with the lowest seed, if any.
