@@ -136,9 +136,10 @@
 //! name, a `Vec<u8>` takes up to three bytes for each of its own. That does not count towards a
 //! command's limit until it reaches 15.5 MiB, but `bytes::Bytes` is smaller and faster.
 //!
-//! A snapshot takes the memory of a second copy of the state, and about twice its encoded size. While
-//! serde reads a hidden type, it also buffers the whole of it, so do not put a large collection under
-//! `tag`, `untagged` or `flatten`. A restore takes linear time.
+//! To check a snapshot, the node builds a second copy of the state, and holds up to two encodings
+//! of it. For a `HashMap` of 140 MB in memory and 48 MB encoded, an allocator counted 241 MB more,
+//! or 299 MB with a new field and a JSON value. Serde also buffers a hidden type as a whole, so do
+//! not put a large collection under `tag`, `untagged` or `flatten`. A restore takes linear time.
 //!
 //! Version 1 encodes each command and snapshot by name too, to find fields that
 //! `skip_serializing_if` leaves out. The node applies no commands while it encodes a snapshot.

@@ -26,7 +26,7 @@ use encoding::{Readers, StateType};
 /// [change these types](crate::upgrades) later.
 ///
 /// The node decodes each snapshot before it stores it, which briefly takes the memory of another
-/// copy of the state, and about twice its encoded size. If that fails, it
+/// copy of the state, and of up to two encodings. If that fails, it
 /// [keeps its log instead](crate::upgrades#types). To find out in a test, call
 /// [`SteppedCluster::snapshot`](crate::testing::SteppedCluster::snapshot).
 ///
