@@ -331,7 +331,7 @@ impl<M: Machine> Node<M> {
 
     /// Waits until this node is a voter and knows the leader. If this node is new to the cluster,
     /// it has received the log by then. If this node [stays a learner](Builder::stay_learner) or
-    /// is [held](Promotion::Manual), the call does not wait for a promotion to voter.
+    /// is [held](crate::Promotion::Manual), the call does not wait for a promotion to voter.
     ///
     /// # Errors
     /// [`Reason::Stopped`] if the node stops first.
