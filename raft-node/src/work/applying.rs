@@ -8,7 +8,7 @@ use raft_kernel::{ApplyWork, Entry, EntryId, Index};
 
 use super::imaging::Twin;
 use super::recovery::restore;
-use super::{Feed, Sample, Sampler, SnapshotImage};
+use super::{Feed, Sample, Sampler, SnapshotImage, Trail};
 use crate::core::{Apply, ReadyReads};
 use crate::counters::Tally;
 use crate::disk;
@@ -125,6 +125,8 @@ impl<M: Machine, R> Applying<M, R> {
         let mut members_changed = false;
         self.replica.is_followed = self.feed.has_subscribers();
         for entry in &work.entries {
+            let next = self.applied().index + 1;
+            debug_assert_eq!(entry.index, next, "each entry is applied once, in order");
             self.entries += 1;
             self.bytes += entry.size();
             let conf_state = entry
@@ -191,6 +193,11 @@ impl<M: Machine, R> Applying<M, R> {
         self.sampler.request(index, &self.replica)
     }
 
+    /// Adds the digest of the current state to `trail`, if it is wanted there.
+    pub(crate) fn visit(&self, trail: &mut Trail) {
+        trail.visit(&self.replica);
+    }
+
     /// Whether reads are waiting, or whether the state is due to be saved or written as a snapshot.
     pub(crate) fn has_more_to_do(&self) -> bool {
         let is_due = self.has_reached_limit() || self.keeps_state && self.machine().wants_save();
@@ -218,6 +225,10 @@ impl<M: Machine, R> Applying<M, R> {
         reader: impl Read,
         session: Option<u64>,
     ) -> Result<Option<BTreeMap<u64, M::Output>>, StopReason> {
+        debug_assert!(
+            snapshot.index >= self.applied().index,
+            "a snapshot never takes the state back"
+        );
         let replica = std::mem::replace(&mut self.replica, Replica::new());
         self.replica = restore(replica, snapshot, reader).map_err(|error| {
             let index = snapshot.index;
