@@ -326,7 +326,12 @@ impl MemberOptions {
         // The first address decides whether the member may send plain text, so it must be the one
         // behind the advertised URL, even if that has a host name.
         let port = |address: &str| address.rsplit(':').next().map(str::to_owned);
-        listen.sort_by_key(|it| (own.as_ref() != Some(it), own.as_deref().and_then(port) != port(it)));
+        listen.sort_by_key(|it| {
+            (
+                own.as_ref() != Some(it),
+                own.as_deref().and_then(port) != port(it),
+            )
+        });
         listen.dedup();
         let mut listen = listen.into_iter();
         if let Some(first) = listen.next().or_else(|| own.clone()) {
