@@ -79,6 +79,48 @@ fn from_windows(text: &str) -> String {
 }
 
 #[test]
+fn every_student_gets_a_row_and_an_id_of_their_own() {
+    let teacher = Teacher::of(&[
+        ("2026_10_01_anna/run.sh", QUITS),
+        ("hw_1_1001_ben/run.sh", QUITS),
+        ("hw_1_1002_chris/run.sh", QUITS),
+        ("HW_1_a_lee_attempt_2026-12-01_run.sh", QUITS),
+        ("HW_1_b_lee_attempt_2026-12-01_run.sh", QUITS),
+        ("HW_1_b_lee_attempt_2026-12-02_later.zip", "PK"),
+        ("packed.zip", "PK"),
+        ("unpacking-failed.zip", "PK"),
+    ]);
+    fs::create_dir(teacher.path("class/unpacking-failed")).unwrap();
+    teacher.expect(teacher.command("class", &[]), 1, &[]);
+    let scores = teacher.json("scores.json");
+    let students = scores["students"].as_array().unwrap().iter();
+    let open: Vec<_> = students
+        .map(|it| format!("{} {}", it["id"].as_str().unwrap(), it["not_graded"]))
+        .collect();
+    let expected = [
+        "2026_10_01_anna 0",
+        "a_lee 0",
+        "b_lee 8",
+        "hw_1_1001_ben 0",
+        "hw_1_1002_chris 0",
+        "packed 8",
+        "unpacking-failed 8",
+    ];
+    assert_eq!(open, expected);
+}
+
+#[test]
+#[cfg(target_os = "linux")]
+fn a_name_that_is_not_utf_8_costs_nobody_a_mark() {
+    use std::os::unix::ffi::OsStrExt as _;
+    let teacher = Teacher::of(&[("anna/work/run.sh", QUITS), ("ben/run.sh", QUITS)]);
+    let name = std::ffi::OsStr::from_bytes(b"L\xf6sung");
+    let folder = teacher.path("class/anna");
+    fs::rename(folder.join("work"), folder.join(name)).unwrap();
+    teacher.expect(teacher.command("class", &[]), 0, &["anna 0/8", "ben 0/8"]);
+}
+
+#[test]
 fn packaging_costs_an_engine_in_python_no_marks() {
     if needs::program("python3").is_none() {
         return;

@@ -14,7 +14,10 @@ pub(super) fn csv(scores: &Scores) -> String {
         header.extend(["score", "status"].map(|it| text(&format!("{it} {}", task.task))));
     }
     header.extend(["notes", "submission"].map(text));
-    let rows = [header].into_iter().chain(scores.students.iter().map(row));
+    let stopped =
+        (!scores.is_complete).then(|| vec![text("Grading was stopped before the next student")]);
+    let students = scores.students.iter().map(row);
+    let rows = [header].into_iter().chain(students).chain(stopped);
     // Without the byte-order mark, Excel does not read the file as UTF-8.
     rows.fold("\u{feff}".to_owned(), |all, row| {
         all + &row.join(",") + "\r\n"

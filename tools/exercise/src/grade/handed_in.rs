@@ -8,7 +8,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use super::known::Known;
-use super::names;
+use super::names::{self, Sender};
 use super::search::{Answer, Search};
 use super::{GradeOptions, OWN_FILES, engines};
 use crate::catalogue::FOLDER;
@@ -32,23 +32,25 @@ pub(crate) struct Student<'a> {
     pub(crate) notes: Vec<String>,
     /// The notes on places that may hide an answer, such as an archive.
     pub(crate) obstacles: Vec<String>,
+    /// The note on an archive that is still packed, and may hold a later version.
+    pub(crate) packed: Option<String>,
     /// Code that may be an engine, but does not say how to start it.
     pub(crate) sources: Vec<String>,
 }
 
 impl<'a> Student<'a> {
     /// A student without files. `name` is that of a folder or a file in the class's folder.
-    fn called(name: &str, is_folder: bool) -> Self {
-        let sender = names::sender(name);
-        let key = sender.as_ref().filter(|_| !is_folder).map(|it| it.key);
+    fn called(name: &str, is_folder: bool, sender: Option<&Sender<'_>>) -> Self {
+        let key = sender.filter(|_| !is_folder).map(|it| it.key);
         Student {
             id: key.unwrap_or(name).to_owned(),
-            name: sender.as_ref().map_or(name, |it| it.name).to_owned(),
-            platform_id: sender.as_ref().map_or(name, |it| it.id).to_owned(),
+            name: sender.map_or(name, |it| it.name).to_owned(),
+            platform_id: sender.map_or(name, |it| it.id).to_owned(),
             entries: Vec::new(),
             answers: Vec::new(),
             notes: Vec::new(),
             obstacles: Vec::new(),
+            packed: None,
             sources: Vec::new(),
         }
     }
@@ -99,7 +101,7 @@ pub(super) fn read_files(path: &Path, is_single: bool) -> Result<Submissions<'st
             .to_string_lossy()
             .into_owned();
         let is_folder = path.is_dir();
-        let mut student = Student::called(&name, is_folder);
+        let mut student = Student::called(&name, is_folder, names::sender(&name).as_ref());
         student.add(Entry {
             name,
             is_folder,
@@ -112,19 +114,34 @@ pub(super) fn read_files(path: &Path, is_single: bool) -> Result<Submissions<'st
         });
     }
     let (mut students, mut notes) = (BTreeMap::new(), Vec::new());
-    for entry in entries(path)? {
-        let key = match names::sender(&entry.name) {
-            Some(sender) => sender.key,
-            None if entry.is_folder => &entry.name,
+    let entries = entries(path)?;
+    for entry in &entries {
+        let sender = sender_of(entry, &entries);
+        let name = match names::archive(&entry.name) {
+            _ if sender.is_some() || entry.is_folder => &entry.name,
+            Some(_) if names::is_unpacked(&entry.path) => continue,
+            // A student whose archive is still packed needs a row too.
+            Some(folder) => folder,
             None => {
-                notes.extend(note_on(&entry));
+                notes.push(format!(
+                    "{} is not in a student's folder. If it is an answer, move it into a folder with \
+                     the student's name and grade again",
+                    entry.name
+                ));
                 continue;
             }
         };
-        let student = students.entry(key.to_owned());
+        let student = students.entry(sender.as_ref().map_or(name, |it| it.key));
         student
-            .or_insert_with(|| Student::called(&entry.name, entry.is_folder))
-            .add(entry);
+            .or_insert_with(|| Student::called(name, entry.is_folder, sender.as_ref()))
+            .add(entry.clone());
+    }
+    if let Some(assignment) = assignment_of(&entries) {
+        for (key, student) in &mut students {
+            if let Some(user) = key.strip_prefix(assignment) {
+                (student.name, student.platform_id) = (user.to_owned(), user.to_owned());
+            }
+        }
     }
     let mut students: Vec<_> = students.into_values().collect();
     tell_apart(&mut students);
@@ -163,9 +180,9 @@ pub(crate) fn read<'a>(
                 search.look_at(&entry.path, &entry.name, None, false);
             }
         }
-        if is_alone && search.is_like_a_class() {
+        if is_alone && (search.is_like_a_class() || is_download_of_class(&base)) {
             all.notes.push(format!(
-                "{} seems to contain the folders of several students. If so, grade that folder",
+                "{} seems to contain the submissions of several students. If so, grade that folder",
                 base.display()
             ));
         }
@@ -223,20 +240,35 @@ fn is_one_student(
     Ok(search.is_flat() || has_sources && !search.is_like_a_class())
 }
 
-/// Returns a note about a stray file next to the students' folders.
-fn note_on(entry: &Entry) -> Option<String> {
-    let name = &entry.name;
-    match names::archive(name) {
-        Some(_) if names::is_unpacked(&entry.path) => None,
-        Some(folder) => Some(format!(
-            "{name} is an archive. If it is a submission, unpack it into a folder `{folder}` and grade \
-             again"
-        )),
-        None => Some(format!(
-            "{name} is not in a student's folder. If it is an answer, move it into a folder with the \
-             student's name and grade again"
-        )),
-    }
+/// The student whom a learning platform has named in `entry`. Canvas makes no folders, so several
+/// that seem to be one student's are believed only if their archives are among the `entries`.
+fn sender_of<'e>(entry: &'e Entry, entries: &[Entry]) -> Option<Sender<'e>> {
+    let sender = names::sender(&entry.name)?;
+    let is_archive = |it: &Entry| names::archive(&it.name) == Some(&entry.name);
+    let is_twin = |it: &Entry| {
+        let has_key = names::sender(&it.name).is_some_and(|it| it.key == sender.key);
+        it.is_folder && it.path != entry.path && has_key
+    };
+    let is_doubtful = entry.is_folder && names::is_guess(&entry.name);
+    (!is_doubtful || entries.iter().any(is_archive) || !entries.iter().any(is_twin))
+        .then_some(sender)
+}
+
+/// What Blackboard has put before the user names. Both may contain `_`, so only a comparison of
+/// several students shows where it ends.
+fn assignment_of(entries: &[Entry]) -> Option<&str> {
+    let senders = entries.iter().filter_map(|it| names::blackboard(&it.name));
+    let keys: BTreeSet<_> = senders.map(|it| it.key).collect();
+    let first = keys.first().filter(|_| keys.len() > 1)?;
+    let mut prefixes = first.rmatch_indices('_').map(|(end, _)| &first[..=end]);
+    prefixes.find(|prefix| keys.iter().all(|key| key.starts_with(prefix)))
+}
+
+/// Whether a learning platform has named several students in this folder.
+fn is_download_of_class(folder: &Path) -> bool {
+    let entries = entries(folder).unwrap_or_default();
+    let senders = entries.iter().filter_map(|it| names::sender(&it.name));
+    senders.map(|it| it.key).collect::<BTreeSet<_>>().len() > 1
 }
 
 /// The names of files in the exercises' crates that are not answers, such as `lib.rs`.

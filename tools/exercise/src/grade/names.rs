@@ -48,10 +48,12 @@ pub(crate) fn archive(name: &str) -> Option<&str> {
     is_archive.then(|| stem.strip_suffix(".tar").unwrap_or(stem))
 }
 
-/// Whether there is a folder with the name of this archive beside it.
+/// Whether there is a folder with the name of this archive beside it. If unpacking fails, it leaves
+/// an empty one.
 pub(crate) fn is_unpacked(path: &Path) -> bool {
     let name = path.file_name().unwrap_or_default().to_string_lossy();
-    archive(&name).is_some_and(|folder| path.with_file_name(folder).is_dir())
+    let folder = archive(&name).and_then(|folder| path.with_file_name(folder).read_dir().ok());
+    folder.is_some_and(|mut files| files.next().is_some())
 }
 
 /// Returns a file's name without its extension, if the file may contain code. Such a file ends in
@@ -133,6 +135,11 @@ pub(crate) fn sender(name: &str) -> Option<Sender<'_>> {
     platforms.iter().find_map(|platform| platform(name))
 }
 
+/// Whether only Canvas's pattern fits, as it also does for a name such as `hw_1_1001_anna`.
+pub(crate) fn is_guess(name: &str) -> bool {
+    moodle(name).or(blackboard(name)).is_none()
+}
+
 fn moodle(whole: &str) -> Option<Sender<'_>> {
     let (key, rest) = whole.split_once("_assignsubmission_")?;
     // The key is normally `NAME_NUMBER`, but Moodle's default group has no number.
@@ -146,7 +153,7 @@ fn moodle(whole: &str) -> Option<Sender<'_>> {
     })
 }
 
-fn blackboard(whole: &str) -> Option<Sender<'_>> {
+pub(crate) fn blackboard(whole: &str) -> Option<Sender<'_>> {
     let (key, rest) = whole.split_once("_attempt_")?;
     let name = key.rsplit('_').next()?;
     let file = rest.split_once('_').map_or("", |(_, file)| file);
@@ -171,7 +178,8 @@ fn canvas(whole: &str) -> Option<Sender<'_>> {
             let name = whole.get(..id_start - 1)?;
             // Two consecutive numbers are probably the student's id and the file's id. But if the
             // text after them also begins with a digit, the numbers are part of a date.
-            let is_name = file.starts_with(|letter: char| !letter.is_ascii_digit());
+            let is_name =
+                file.starts_with(|letter: char| !letter.is_ascii_digit()) && !is_number(name);
             return is_name.then_some(Sender {
                 key,
                 name: name.strip_suffix("_LATE").unwrap_or(name),
@@ -328,6 +336,7 @@ mod tests {
             "ready_loop_2026_12_01.rs",
             "first_attempt_at_it",
             "01_02_judge.rs",
+            "2026_10_01_anna",
         ] {
             assert_eq!(sender(whole), None, "{whole}");
         }

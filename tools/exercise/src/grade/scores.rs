@@ -5,7 +5,7 @@
 
 use std::path::PathBuf;
 
-use serde::Serialize;
+use serde::{Serialize, Serializer};
 
 use super::handed_in::Student;
 use super::known::Likeness;
@@ -59,6 +59,7 @@ pub(crate) struct TaskScore {
     pub(crate) state: State,
     /// The answer's path below the student's folder. If the student's files are not in a single
     /// folder, the path is relative to the folder with all submissions.
+    #[serde(serialize_with = "as_text")]
     pub(crate) file: Option<PathBuf>,
     /// Whether the answer is the book's own solution, word for word.
     pub(crate) is_the_solution: bool,
@@ -122,6 +123,12 @@ impl Score {
                 && matches!(task.state, State::Missing | State::NotBegun)
             {
                 task.leave_open(obstacle);
+            } else if let Some(packed) = &student.packed {
+                let mut claims = std::mem::take(&mut task.claims);
+                for claim in claims.iter_mut().filter(|it| it.is_graded && !it.holds) {
+                    claim.leave_open(packed);
+                }
+                task.set_claims(claims);
             }
         }
         let held = tasks.iter().map(|task| task.held).sum();
@@ -291,6 +298,12 @@ impl ClaimScore {
     fn leave_open(&mut self, why: &str) {
         (self.is_graded, self.why) = (false, Some(shortened(why)));
     }
+}
+
+/// A name from an archive need not be UTF-8.
+#[allow(clippy::ref_option, reason = "serde passes a reference to the field")]
+fn as_text<S: Serializer>(path: &Option<PathBuf>, to: S) -> Result<S::Ok, S::Error> {
+    path.as_ref().map(|it| it.to_string_lossy()).serialize(to)
 }
 
 pub(super) fn judged(known: &[Wrong], trial: &Trial<'_>) -> ClaimScore {

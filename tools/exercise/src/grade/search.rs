@@ -73,6 +73,8 @@ pub(crate) struct Search<'a, 'b> {
     notes: Vec<String>,
     /// The notes on places that may hide an answer.
     obstacles: Vec<String>,
+    /// The note on the first archive that is still packed.
+    packed: Option<String>,
     /// Code that may be an engine, but does not say how to start it.
     sources: Vec<String>,
     /// Files that are neither answers nor part of a crate.
@@ -94,6 +96,7 @@ impl<'a, 'b> Search<'a, 'b> {
             named,
             found: Vec::new(),
             obstacles: Vec::new(),
+            packed: None,
             sources: Vec::new(),
             notes: Vec::new(),
             others: Vec::new(),
@@ -161,6 +164,7 @@ impl<'a, 'b> Search<'a, 'b> {
         self.notes.dedup();
         student.notes = self.notes;
         student.obstacles = self.obstacles;
+        student.packed = self.packed;
         student.sources = self.sources;
     }
 
@@ -232,6 +236,7 @@ impl<'a, 'b> Search<'a, 'b> {
         if names::archive(name).is_some() {
             if !names::is_unpacked(path) {
                 self.obstacle(path, "is an archive. Unpack it and grade again");
+                self.packed = self.packed.take().or(self.obstacles.last().cloned());
             }
             return;
         }

@@ -83,7 +83,7 @@ fn an_answer_is_found_in_every_kind_of_submission() {
         ],
     );
     fs::write(tiny.path("class/latin/double.rs"), b"// \xfcber\n").expect("a file");
-    tiny.write("class/late.zip", "");
+    tiny.write("class/late.rs", "");
     let (said, scores) = graded(&tiny, "");
     for student in [
         "repository",
@@ -108,7 +108,7 @@ fn an_answer_is_found_in_every_kind_of_submission() {
     assert_says(
         &said,
         &[
-            "late.zip is an archive",
+            "late.rs is not in a student's folder",
             "student 01.1 01.2 01.3 claims that hold",
             "file 2/2 - - 2 of 6 (33 %)",
             "nothing - - - 0 of 6 (0 %)",

@@ -293,11 +293,11 @@ fn every_file_that_is_not_graded_is_named() {
             "chris:",
             "not recognized as an answer: answers.txt, essay.docx, main.rs",
             "dora: 01.2=work/ready_loop.rs",
+            "emil:",
+            "emil.rar is an archive. Unpack it and grade again",
             "gus: 01.2=ready_loop.rs",
             "ready_loop.rs cannot be graded: the byte 0xE9 is not valid UTF-8 (line 1, column 7). \
              Save the file as UTF-8",
-            "emil.rar is an archive. If it is a submission, unpack it into a folder `emil` and \
-             grade again",
             "finn.rs is not in a student's folder. If it is an answer, move it into a folder with \
              the student's name and grade again",
         ]
@@ -384,7 +384,7 @@ fn one_submission_is_told_from_a_class() {
     assert!(
         told.last()
             .unwrap()
-            .contains("seems to contain the folders of several students"),
+            .contains("seems to contain the submissions of several students"),
         "{told:?}"
     );
 }
