@@ -40,9 +40,11 @@
 //!   `HashSet` alike. So lists that differ only in their order go unnoticed until that affects a
 //!   value. If your state has no such sets, [`IS_ORDERED`](crate::StateMachine::IS_ORDERED) makes
 //!   the order count everywhere but in maps.
+//! - Empty values of different kinds, such as `None`, `Some(None)`, `[]` and `{}`, look the same.
 //! - If your own serialization code turns a set into a string or into bytes, it must sort the set.
 //!   Otherwise, equal states look different.
-//! - During an upgrade, the fields that both programs have are compared, without regard to order.
+//! - During an upgrade, the fields that both programs have are compared, without regard to order or
+//!   to the keys under which a map has them.
 //!   A running cluster cannot tell an upgrade from a field that `skip_serializing_if` leaves out on
 //!   only one member, nor from a structure that differs only below eight levels of fields.
 //! - A member whose release of this library lacks the check is left out, and logs "a frame cannot

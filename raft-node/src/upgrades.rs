@@ -24,7 +24,8 @@
 //! From [`VERSION`](crate::StateMachine::VERSION) 2, fields and variants are stored by name. You
 //! can then make these changes while you upgrade one node after another:
 //!
-//! - add a field with `#[serde(default)]`; in a tuple, at the end
+//! - add a field with `#[serde(default)]`; in a tuple, at the end, but not under `tag` or `untagged`,
+//!   where the longer tuple is reported as [diverged](crate::divergence)
 //! - add a variant in any position
 //! - reorder named fields or variants
 //! - rename types
@@ -66,8 +67,12 @@
 //!   all members have it.
 //! - **Hidden types in the state.** A change in them, such as from a list to a set, is noticed only
 //!   in commands.
-//! - **The variant of an `untagged` enum.** Serde writes only its contents. If the same code writes
-//!   two variants, as in `A(String)` and `B(String)`, the second is read as the first.
+//! - **The variant of an `untagged` enum.** Serde writes only its contents. If two variants
+//!   have the same contents, as `A(String)` and `B(String)` or two unit structs do, the second may be
+//!   read as the first.
+//! - **What serde leaves out without a trace.** After a field of a tuple that `skip_serializing_if`
+//!   omits, the others move up. A flattened `None` comes back as `Some` if all its fields are
+//!   optional. Avoid both.
 //! - **The types that wrote earlier data.** A set reads a stored list, without its order and its
 //!   duplicates. A flattened map takes a stored field that is not marked as a default, and a new
 //!   field takes a stored entry of its name.

@@ -155,8 +155,14 @@ pub(crate) fn reads_back<T: Serialize + DeserializeOwned>(
     // A map may come back in another order. A type that normalizes its values does so by name too.
     let by_name =
         || named::content_hash(&named::decode_to_show::<T>(&named::encode(value).ok()?).ok()?);
+    // If names do not work for it, normalizing differs from misreading in that it happens only once.
+    let read_twice = || {
+        let mut again = Vec::new();
+        codec::write(&decode(bytes)?, &mut again).ok()?;
+        named::content_hash(&decode(&again)?)
+    };
     read == named::content_hash(value)
-        || read == by_name()
+        || read == by_name().or_else(read_twice)
         || named::varies(|| named::content_hash(&decode(bytes)?))
 }
 

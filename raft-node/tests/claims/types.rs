@@ -293,6 +293,40 @@ fn version_1_stores_by_name_what_would_come_back_as_another_value() -> Result<()
     send(3, Operation::Delete, 1)
 }
 
+/// Normalizes its address, and cannot be read by name.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all(serialize = "camelCase"))]
+struct SignUp {
+    #[serde(deserialize_with = "in_lower_case")]
+    email_address: String,
+    operation: Option<Operation>,
+}
+
+fn in_lower_case<'de, D: serde::Deserializer<'de>>(from: D) -> Result<String, D::Error> {
+    Ok(String::deserialize(from)?.to_lowercase())
+}
+
+#[test]
+fn without_names_a_normalized_command_is_still_told_from_a_misread_one() -> Result<(), NodeFailed> {
+    let mut cluster = SteppedCluster::<Last<SignUp, 1>>::new(1)?;
+    for (operation, is_accepted) in [(None, true), (Some(Operation::Keep), false)] {
+        let email_address = "Anna@example.org".to_owned();
+        let request = cluster.propose(
+            1,
+            &SignUp {
+                email_address,
+                operation,
+            },
+        )?;
+        cluster.run(5)?;
+        assert_eq!(
+            cluster.answer(request).map(Result::is_ok),
+            Some(is_accepted)
+        );
+    }
+    Ok(())
+}
+
 /// A machine for which the crate has no second encoding.
 struct Bare;
 
