@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, UNIX_EPOCH};
 
 use raft_kv_server::backup::{self, HashCheck, InitialCluster, Origin};
-use raft_kv_server::server::member_directory;
+use raft_kv_server::formats::member_directory;
 use raft_kv_server::state::State;
 use raft_kv_store::api::{Keys, Range, Revision};
 use raft_kv_store::{bump_revision, snapshot_revision};

@@ -47,7 +47,9 @@ pub(crate) fn finish(data: &Path) -> io::Result<()> {
 /// cannot move while the member runs. Returns whether there is nothing left to plan.
 pub(crate) fn plan_move(data: &Path, member: &Member) -> bool {
     // With `snap/db`, this is a `member` that the operator has passed as the data directory.
-    let is_flat = data.join(IDENTITY).exists() && data.join("store.redb").exists();
+    let store = data.join("store.redb");
+    // A relative link would dangle in another directory.
+    let is_flat = data.join(IDENTITY).exists() && store.exists() && !store.is_symlink();
     !is_flat
         || member.cluster_version() >= MEMBER_DIRECTORY_SINCE_VERSION
             && create_private(&UPGRADE.stage(data, "in")).is_ok()
@@ -78,6 +80,9 @@ impl Exchange {
     ) -> io::Result<T> {
         let _busy = lock(data)?;
         let (work, member) = (self.stage(data, "tmp"), data.join("member"));
+        if member.is_symlink() {
+            return Err(cannot_replace());
+        }
         remove_if_there(&work)?;
         let [new, scratch, old] = ["new", "scratch", "old"].map(|name| work.join(name));
         let exchange = || {
@@ -97,7 +102,10 @@ impl Exchange {
             }
             self.finish(data).map(|()| result)
         };
-        let result = exchange();
+        let result = exchange().map_err(|error| match error.kind() {
+            io::ErrorKind::ResourceBusy => cannot_replace(),
+            _ => error,
+        });
         let _ = fs::remove_dir_all(work);
         result
     }
@@ -171,6 +179,13 @@ fn collect(data: &Path, to: &Path) -> io::Result<()> {
     }
     let _ = fs::remove_file(data.join("lock"));
     Ok(())
+}
+
+fn cannot_replace() -> io::Error {
+    io::Error::other(
+        "`member` is a link or a mount point, which cannot be replaced. Make it a plain \
+         subdirectory, and link or mount the whole data directory",
+    )
 }
 
 /// Locks a file or a directory, if it exists and the system can lock it.

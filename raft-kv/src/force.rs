@@ -11,7 +11,8 @@ use std::net::{TcpStream, ToSocketAddrs};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use raft_kv_server::server::{Settings, member_directory, stored_members};
+use raft_kv_server::formats::member_directory;
+use raft_kv_server::server::{Settings, stored_members};
 use raft_node::store::layout;
 use raft_node::transport::bind_tcp;
 

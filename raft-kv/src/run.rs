@@ -107,13 +107,15 @@ pub enum RunError {
 pub async fn run(plan: Plan, on_start: impl FnOnce(&Server, &str)) -> Result<Ending, RunError> {
     let data = plan.settings.directory.clone();
     let mut signal = std::pin::pin!(system::signal());
-    let (server, gossip, urls) = tokio::select! {
+    let (server, gossip, settings) = tokio::select! {
         // Poll this first, so that the program listens for signals before it says that it is ready.
         biased;
         () = &mut signal => return Ok(Ending::Signal),
         started = Box::pin(start(plan)) => started?,
     };
-    let node = server.member().node();
+    let (node, urls) = (server.member().node(), settings.client_urls.join(","));
+    let remember = || address::remember(&data, settings.advertised.is_some(), server.member());
+    remember();
     tracing::info!(
         member = server.id(),
         clients = urls,
@@ -139,6 +141,7 @@ pub async fn run(plan: Plan, on_start: impl FnOnce(&Server, &str)) -> Result<End
     if let Some(gossip) = gossip {
         gossip.stop().await;
     }
+    remember();
     exchange::plan_move(&data, server.member());
     server.stop().await;
     // Operators and their scripts look at the directory before the next start.
@@ -148,8 +151,8 @@ pub async fn run(plan: Plan, on_start: impl FnOnce(&Server, &str)) -> Result<End
     ending
 }
 
-/// Returns the server, its gossip, and its client URLs.
-async fn start(plan: Plan) -> Result<(Server, Option<Gossip>, String), RunError> {
+/// Returns the server, its gossip, and the settings with which it has started.
+async fn start(plan: Plan) -> Result<(Server, Option<Gossip>, Settings), RunError> {
     let (directory, mut serve) = (plan.settings.directory.clone(), plan.serve);
     exchange::finish(&directory).map_err(|error| RunError::Move(directory.clone(), error))?;
     // This comes early, because nothing may be written to a directory on which etcd has run.
@@ -210,14 +213,12 @@ async fn start(plan: Plan) -> Result<(Server, Option<Gossip>, String), RunError>
     let server = starting.await?;
     peers.follow(Box::new(updated_addresses(server.member())));
     certificates.save();
-    address::remember(&settings);
     if is_forced {
         force::remember(&directory)?;
     }
     let node = server.member().node().clone();
     let gossip = attach(async { prepared.map(|prepared| prepared.run(node)) });
-    let urls = settings.client_urls.join(",");
-    Ok((server, gossip.await.map_err(StartError::System)?, urls))
+    Ok((server, gossip.await.map_err(StartError::System)?, settings))
 }
 
 fn add_tls(serve: &mut ServeOptions, tls: &TlsOptions, clients: &Connections, peers: &Connections) {

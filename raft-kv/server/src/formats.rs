@@ -22,7 +22,10 @@
 //! instead. Anything new in the log needs a new cluster version, and goes into the private header
 //! in `state/entry.rs`. Members store records that they do not know like any other.
 
+use std::path::{Path, PathBuf};
+
 pub use raft_kv_store::CLUSTER_VERSION;
+use raft_node::store::layout::IDENTITY;
 
 /// The first cluster version whose commands carry their user.
 pub const CHECKED_SINCE_VERSION: u32 = 2;
@@ -114,3 +117,12 @@ pub(crate) const FAULTY_PREFIX: &str = "faulty/";
 
 /// Followed by a member's id: its disk is nearly full. The value is `short` or `alarmed`.
 pub(crate) const DISK_PREFIX: &str = "disk/";
+
+/// The directory that has the files of the member in the data directory `data`.
+pub fn member_directory(data: &Path) -> PathBuf {
+    let inner = data.join("member");
+    if inner.exists() && !data.join(IDENTITY).exists() {
+        return inner;
+    }
+    data.to_owned()
+}

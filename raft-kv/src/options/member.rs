@@ -6,12 +6,14 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::ValueEnum;
-use raft_kv_server::server::{Settings, has_etcd_data, has_member, member_directory};
+use raft_kv_server::formats::member_directory;
+use raft_kv_server::server::{Settings, has_etcd_data, has_member};
 use raft_node::address::is_wildcard;
 use raft_node::store::layout::TOKEN;
 
 use super::values::{Endpoint, Retention, Url, by_kind, named_url, with_both_schemes};
 use super::{OptionsError, TlsOptions};
+use crate::address::port;
 use crate::tls::{PeerAddresses, Port};
 
 /// The default interval of the leader's heartbeats, in milliseconds.
@@ -325,11 +327,21 @@ impl MemberOptions {
         }
         // The first address decides whether the member may send plain text, so it must be the one
         // behind the advertised URL, even if that has a host name.
-        let port = |address: &str| address.rsplit(':').next().map(str::to_owned);
+        let is_http = |urls: &[Url], address: &str| {
+            let mut urls = urls.iter().filter(|url| url.address == address);
+            urls.any(|url| url.is_https == Some(false))
+        };
+        let wanted = own
+            .as_deref()
+            .map(|own| (port(own), is_http(&self.initial_advertise_peer_urls, own)));
         listen.sort_by_key(|it| {
+            let has_port = wanted.is_some_and(|(wanted, _)| wanted == port(it));
+            let has_scheme =
+                wanted.is_some_and(|(_, http)| http == is_http(&self.listen_peer_urls, it));
             (
                 own.as_ref() != Some(it),
-                own.as_deref().and_then(port) != port(it),
+                !has_port,
+                !(has_port && has_scheme),
             )
         });
         listen.dedup();

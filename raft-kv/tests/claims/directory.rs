@@ -169,6 +169,25 @@ async fn a_member_beside_the_files_of_another_one_is_refused() {
 }
 
 #[tokio::test]
+async fn a_member_on_another_disk_runs_and_is_never_replaced_by_a_local_one() {
+    let sandbox = Sandbox::new();
+    shell(&sandbox, "mkdir a.etcd disk; ln -s ../disk a.etcd/member");
+    let mut member = sandbox.plain("a", "");
+    member.start().await;
+    member.put("key", "value").await;
+    member.stop().await;
+    member.add_options("--force-new-cluster");
+    member.spawn();
+    assert!(!member.exited().await.success());
+    assert!(
+        member
+            .log()
+            .contains("link or mount the whole data directory")
+    );
+    shell(&sandbox, "test -L a.etcd/member; test -s disk/snap/db");
+}
+
+#[tokio::test]
 async fn a_forced_cluster_survives_an_interruption_at_any_step() {
     let sandbox = Sandbox::new();
     let mut member = flat(&sandbox).await;

@@ -209,6 +209,22 @@ async fn the_initial_flags_can_be_dropped_or_go_stale() {
         assert_eq!(token(), live);
     }
 
+    // Without those flags, etcd's procedure replaces the stored URL.
+    let moved = sandbox.plain("moved", "");
+    let id = listed(&members[1], &urls[1]).await;
+    until("the update", async || {
+        update(&members[1], id, &format!("http://{}", moved.peer))
+            .await
+            .ok()
+    })
+    .await;
+    restart_at(&mut members[1], &moved.peer).await;
+    until("the new address among the stored ones", async || {
+        let peers = std::fs::read_to_string(sandbox.path("c.etcd/member/peers.txt")).ok()?;
+        peers.contains(&moved.peer).then_some(())
+    })
+    .await;
+
     // A member that advertises the address at which it listens moves with that address.
     members[0].add_options(&format!("--initial-advertise-peer-urls {a}"));
     restart_at(&mut members[0], &a).await;

@@ -13,7 +13,7 @@ use raft_node::{Machine, Member};
 use sha2::{Digest, Sha256};
 
 use super::RestoreError;
-use crate::formats::{AUTH_RECORD, MEMBERS_RECORD};
+use crate::formats::{AUTH_RECORD, MEMBERS_RECORD, member_directory};
 use crate::member::watchdog::records::about_members;
 use crate::state::access::{self, Access};
 use crate::state::{Command, RecordUpdate, State};
@@ -156,7 +156,7 @@ fn write(
         entries: Vec::new(),
         commit: first.index,
     };
-    let place = RealDirectory::open(&crate::server::member_directory(directory))
+    let place = RealDirectory::open(&member_directory(directory))
         .map_err(|error| RestoreError::Directory(directory.into(), error))?;
     Ok(import::write(&place, data)?)
 }

@@ -109,8 +109,8 @@ pub async fn introduce(member: &Member, name: &str, client_urls: &[String]) -> R
     peer_urls::set_own(member, member.id(), &url).await?;
     if let Some(updated) = peer_urls::get(member, member.id(), member.node().address()).updated {
         tracing::warn!(
-            "`member update` has set this member's peer URL to {updated}, but its options say \
-             {url}. Change --listen-peer-urls and --initial-advertise-peer-urls, or update it again"
+            "`member update` has set this member's peer URL to {updated}, but it advertises \
+             {url}. Restart it with that URL in its options, or update it again"
         );
     }
     let is_own = |url: &String| url.ends_with(&address);

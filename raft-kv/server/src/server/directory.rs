@@ -12,6 +12,7 @@ use raft_node::store::layout::{self, IDENTITY};
 use raft_node::store::{Identity, PeerFile, PeerStore, StableFile};
 
 use super::ServeOptions;
+use crate::formats::member_directory;
 
 /// What a file system, and the scripts of Bitnami's image, put into a new directory.
 const HARMLESS: [&str; 3] = ["lost+found", "member_id", "new_member_envs"];
@@ -56,15 +57,6 @@ pub enum DirectoryError {
          keep the member, move {1} away. To use the restored data, move the rest away"
     )]
     TwoMembers(PathBuf, &'static str),
-}
-
-/// The directory that has the files of the member in the data directory `data`.
-pub fn member_directory(data: &Path) -> PathBuf {
-    let inner = data.join("member");
-    if inner.exists() && !data.join(IDENTITY).exists() {
-        return inner;
-    }
-    data.to_owned()
 }
 
 /// Whether the member in the data directory already belongs to a cluster.

@@ -42,7 +42,7 @@ use crate::member::{Member, membership};
 use crate::proto::etcdserverpb as pb;
 use crate::state::State;
 pub use cluster::Cluster;
-pub use directory::{DirectoryError, has_etcd_data, has_member, member_directory, stored_members};
+pub use directory::{DirectoryError, has_etcd_data, has_member, stored_members};
 pub use error::StartError;
 use ports::Serving;
 pub use settings::{Acceptor, Handshake, NamingAcceptor, NamingHandshake, ServeOptions, Settings};
