@@ -11,7 +11,15 @@ const NAME: &str = "lock";
 /// A lock on a node's directory. No node can start there while it is held. The operating system
 /// releases it when the process ends.
 #[derive(Debug)]
-pub(crate) struct Lock(#[allow(dead_code)] File);
+pub(crate) struct Lock(File);
+
+impl Drop for Lock {
+    fn drop(&mut self) {
+        // Closing is not enough: a child process that another thread is just starting has a copy of
+        // the descriptor, which would hold the lock for a moment longer.
+        let _ = fs4::FileExt::unlock(&self.0);
+    }
+}
 
 impl Lock {
     /// Locks the directory for a node.
@@ -73,5 +81,20 @@ fn check(
             ))
         }
         Err(TryLockError::Error(error)) => Err(cannot_lock(directory, &error)),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_copy_of_the_descriptor_does_not_keep_the_directory_locked() {
+        let directory = tempfile::tempdir().unwrap();
+        let lock = Lock::take(directory.path()).unwrap();
+        let _inherited = lock.0.try_clone().unwrap();
+        assert!(Lock::take(directory.path()).is_err());
+        drop(lock);
+        Lock::take(directory.path()).unwrap();
     }
 }
