@@ -34,7 +34,7 @@ pub use service::AuthService;
 use crate::errors;
 use crate::member::Member;
 use crate::member::origin::sent_by;
-use crate::state::access::{Access, Caller, Use};
+use crate::state::access::{Access, Caller, Use, token};
 
 /// Identifies the senders of requests. Cheap to clone.
 #[derive(Clone)]
@@ -87,10 +87,25 @@ impl Auth {
     /// Returns the sender like [`local_caller`](Auth::local_caller), but waits for the cluster if
     /// the member has only just started.
     async fn recent_caller(&self, credentials: &Credentials) -> Result<Caller, Status> {
-        if self.may_be_outdated() {
+        self.prepare_for(credentials).await?;
+        self.known_caller(credentials)
+    }
+
+    /// Waits for the cluster if this member cannot judge `credentials` yet.
+    async fn prepare_for(&self, credentials: &Credentials) -> Result<(), Status> {
+        // The first login creates the key. It may have happened at another member a moment ago.
+        let has_token = matches!(credentials, Credentials::Token(_));
+        if self.may_be_outdated() || (has_token && self.lacks_key(&self.member.access())) {
             self.member.catch_up().await?;
         }
-        self.known_caller(credentials)
+        Ok(())
+    }
+
+    /// Whether tokens are in use, and this member knows no key to sign or verify them with.
+    fn lacks_key(&self, access: &Access) -> bool {
+        access.enabled
+            && self.member.tokens().signer.get().is_none()
+            && token::key(access, self.member.cluster_version()).is_none()
     }
 
     /// Whether this member may have lost or missed a change of permissions while it was down.

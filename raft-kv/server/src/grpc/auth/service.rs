@@ -23,7 +23,7 @@ use crate::proto::etcdserverpb::{
     AuthUserRevokeRoleResponse, AuthenticateRequest, AuthenticateResponse, ResponseHeader,
 };
 use crate::state::access::hashes::UNUSABLE;
-use crate::state::access::{Access, Caller, Permission, decode, encode, token};
+use crate::state::access::{Access, Caller, Permission, decode, encode};
 
 /// The `Auth` service.
 #[derive(Clone)]
@@ -157,7 +157,7 @@ impl auth_server::Auth for AuthService {
         };
         // If the password has changed in the meantime, this token will be rejected.
         let (mut access, version) = (access, member.cluster_version());
-        if token::key(&access, version).is_none() && member.tokens().signer.get().is_none() {
+        if self.auth.lacks_key(&access) {
             let create = member.update(AUTH_RECORD, |record| {
                 let mut latest = decode(record)?;
                 let key = *latest.private_key.get_or_insert(random_key()?);

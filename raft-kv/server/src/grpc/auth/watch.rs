@@ -30,10 +30,9 @@ impl<S: Watch> Watch for Guard<S> {
         &self,
         request: Request<Streaming<WatchRequest>>,
     ) -> Result<Response<Self::WatchStream>, Status> {
-        if self.auth.may_be_outdated() {
-            // Refusing a watch would end it for good. After this error, the client tries again.
-            self.auth.member.catch_up().await?;
-        }
+        let credentials = Credentials::of(&request);
+        // Refusing a watch would end it for good. After this error, the client tries again.
+        self.auth.prepare_for(&credentials).await?;
         // Each time authentication is enabled, it gets a new key.
         let key = |access: &Access| access.enabled.then_some(access.key);
         let opened_with = key(&self.auth.member.access());
@@ -41,7 +40,6 @@ impl<S: Watch> Watch for Guard<S> {
             Some(key) if Some(key) != opened_with => Err(errors::stream_needs_token()),
             _ => Ok(()),
         });
-        let credentials = Credentials::of(&request);
         let (metadata, extensions, requests) = request.into_parts();
         let (refuse, refusals) = mpsc::channel(REFUSALS);
         let gate = Gate {
