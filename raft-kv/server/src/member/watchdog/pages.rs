@@ -35,7 +35,7 @@ pub(crate) async fn sizes(member: &Member) -> io::Result<[u64; 3]> {
         Instant::now() < last.next || is_near(last.sizes.0, size) && is_near(last.sizes.1, used)
     };
     if !watchdog.pages.borrow().is_some_and(is_recent)
-        && let Ok(turn) = Arc::clone(&watchdog.measuring).try_lock_owned()
+        && let Ok(turn) = Arc::clone(&watchdog.measuring).try_acquire_owned()
     {
         let (reader, result) = (member.reader().clone(), watchdog.pages.clone());
         let measuring = blocking(move || {
