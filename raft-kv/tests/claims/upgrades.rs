@@ -24,7 +24,7 @@ use crate::backups::snapshot;
 use crate::support::{Member, PROGRAM, Sandbox, output, put, start_all, until};
 
 /// The newest cluster version of the previous release.
-const PREVIOUS_VERSION: u32 = 4;
+const PREVIOUS_VERSION: u32 = 5;
 
 /// Members save often, so that each version opens files that the other one has written.
 const OPTIONS: &str = "--snapshot-count 10";

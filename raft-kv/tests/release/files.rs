@@ -23,7 +23,10 @@ const VERSION_3: &[u8] = include_bytes!("fixtures/e2abddda.tar.gz");
 
 /// Wrote its files at cluster version 4: the store's file 2, senders in headers, `charter`,
 /// `cluster-token`, the record `peer-urls`, and a backup with a hash.
-const PREVIOUS: &[u8] = include_bytes!("fixtures/796430c9.tar.gz");
+const VERSION_4: &[u8] = include_bytes!("fixtures/796430c9.tar.gz");
+
+/// Wrote its files at cluster version 5: `member`, `address-source.txt`, and the users' private key.
+const PREVIOUS: &[u8] = include_bytes!("fixtures/50137591.tar.gz");
 
 /// The revision at which the recording ended.
 const REVISION: i64 = 16;
@@ -247,6 +250,14 @@ async fn a_directory_of_cluster_version_3_is_salvaged() {
 }
 
 #[tokio::test]
+async fn the_files_of_cluster_version_4_are_opened_restored_and_salvaged() {
+    opens_the_directory(VERSION_4).await;
+    restores_the_backup(VERSION_4).await;
+    salvages_the_directory(VERSION_4).await;
+    keeps_its_peer_urls_and_its_token(VERSION_4).await;
+}
+
+#[tokio::test]
 async fn a_directory_of_the_previous_release_opens_and_its_log_is_replayed() {
     opens_the_directory(PREVIOUS).await;
 }
@@ -263,7 +274,11 @@ async fn a_directory_of_the_previous_release_is_salvaged() {
 
 #[tokio::test]
 async fn a_directory_of_the_previous_release_keeps_its_peer_urls_and_its_token() {
-    let Some((sandbox, _)) = unpack(PREVIOUS) else {
+    keeps_its_peer_urls_and_its_token(PREVIOUS).await;
+}
+
+async fn keeps_its_peer_urls_and_its_token(archive: &[u8]) {
+    let Some((sandbox, _)) = unpack(archive) else {
         return;
     };
     let url = fs::read_to_string(sandbox.path("peer-url")).unwrap();

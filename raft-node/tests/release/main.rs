@@ -27,7 +27,7 @@ fn unpack(version: u32) -> Vec<TempDir> {
     let Some(tar) = harness::needs::program("tar") else {
         return Vec::new();
     };
-    let unpacked = ["e2abddda", "796430c9"].map(|release| {
+    let unpacked = ["e2abddda", "796430c9", "50137591"].map(|release| {
         let archive = format!("{FIXTURES}/{release}-v{version}.tar.gz");
         let files = TempDir::with_prefix(release).unwrap();
         let mut tar = Command::new(&tar);
