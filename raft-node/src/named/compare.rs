@@ -1,26 +1,29 @@
 //! Whether two encoded values say the same.
+//!
+//! The rule: a difference counts only if it is certain. So two parts are compared only where a key
+//! or a position pairs them. Nothing says which element of a set has become which, so the contents of
+//! a collection that comes back in another order are only counted.
 
-use std::collections::{BTreeSet, HashMap};
+use std::collections::{HashMap, HashSet};
+use std::ops::RangeInclusive;
 
 use super::format::Token;
-use super::hash::hash;
+use super::hash::{hash, hash_bytes, mix};
 use super::origin::{Kind, Origin};
 use super::ser::Encoded;
 use super::value::{Part, Place, Value, unordered_hash};
 use super::{Error, only_in_one, unknown};
 
-/// How many changed elements of a stored set, or keys of a map, are looked for one by one. Each
-/// search is a pass over the collection.
-const MAX_SEARCHES: usize = 8;
+/// Where a value lies, as the numbers of bytes that follow its end and its first token.
+pub(super) type Span = RangeInclusive<usize>;
 
-/// Fails if a type that has read `written`, and then wrote `again`, has dropped or changed anything.
-pub(super) fn nothing_lost(written: &[u8], again: &Encoded) -> Result<(), Error> {
-    Comparison::Decoded(&again.skipped).of_bytes(written, &again.bytes, &again.origins)
-}
+pub(super) const EVERYWHERE: &[Span] = &[0..=usize::MAX];
 
-/// Fails if a type that was not shown some marked fields has given them other values.
-pub(super) fn no_default_changed(written: &[u8], again: &Encoded) -> Result<(), Error> {
-    Comparison::Decoded(&again.skipped).of_bytes(written, &again.bytes, &[])
+/// Fails if a type that has read `written`, and then wrote `again`, has dropped or changed anything
+/// within the `spans`, which are in the order of the bytes.
+pub(super) fn nothing_lost(written: &[u8], spans: &[Span], again: &Encoded) -> Result<(), Error> {
+    let skipped = &again.skipped;
+    Comparison::Decoded { spans, skipped }.of_bytes(written, &again.bytes, &again.origins)
 }
 
 /// Fails if another program reads `command` differently than this one. `read` and `theirs` are their
@@ -65,13 +68,18 @@ pub(crate) fn without_sign_of_zero(text: &str) -> &str {
 /// What the second of two values is, and so what it may lack besides marked fields.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Comparison<'s> {
-    /// This program's reading. It may lack these skipped fields.
-    Decoded(&'s [&'static str]),
+    /// This program's reading. Only the `spans` count, and it may lack the `skipped` fields.
+    Decoded {
+        spans: &'s [Span],
+        skipped: &'s [&'static str],
+    },
     /// Another program's reading. That program has checked the fields of structs itself.
     Answered,
     /// Only the parts that both values have count.
     Shared,
 }
+
+const NOT_A_KEY: &str = "a field, and not a key of a map,";
 
 type Same = Result<(), Error>;
 
@@ -87,7 +95,7 @@ fn changed(field: &str) -> Error {
 
 impl Comparison<'_> {
     fn is_decoded(&self) -> bool {
-        matches!(self, Comparison::Decoded(_))
+        matches!(self, Comparison::Decoded { .. })
     }
 
     fn of_bytes(&self, first: &[u8], second: &[u8], origins: &[Origin]) -> Same {
@@ -101,35 +109,66 @@ impl Comparison<'_> {
         )
     }
 
+    /// Whether any part of this stored value has to be compared.
+    fn concerns(&self, value: &Value) -> bool {
+        let Comparison::Decoded { spans, .. } = self else {
+            return true;
+        };
+        let next = spans.get(spans.partition_point(|it| *it.start() > value.start()));
+        next.is_some_and(|it| *it.end() >= value.end)
+    }
+
+    /// A hash of what a token says, which is the same for all ways to write that.
+    fn meaning(&self, value: &Value) -> u64 {
+        // A set that is written as a text comes back in another order.
+        let letters = |text: &[u8]| text.iter().map(hash).fold(0, u64::wrapping_add);
+        match value.token {
+            Token::Text(text) => letters(without_sign_of_zero(text).as_bytes()),
+            Token::Bytes(bytes) if self.is_decoded() => letters(bytes),
+            Token::Unit | Token::Map | Token::Struct => Token::Unit.form(0),
+            token if token.has_parts() => token.form(0),
+            token => token
+                .exact_float()
+                .map_or_else(|| value.unordered_hash(), |it| mix(1, it.to_bits())),
+        }
+    }
+
+    /// Whether this is a variant whose name may differ. An alias changes the name. So does
+    /// `#[serde(other)]`, but only to that of a unit variant.
+    fn may_be_alias(&self, value: &Value) -> bool {
+        matches!(value.token, Token::Variant(_))
+            && (!self.is_decoded() || value.parts().any(|it| it.value.token != Token::Unit))
+    }
+
+    /// Whether the second value, which begins with `parent`, may lack this part of the first.
+    fn may_lack(&self, parent: Token, part: &Part) -> bool {
+        match (self, parent) {
+            _ if part.value.is_default || *self == Comparison::Shared => true,
+            _ if part.key.is_none() => false,
+            // With `flatten`, serde does not say which fields it skips.
+            (_, Token::Map) => {
+                matches!(
+                    part.value.token,
+                    Token::None | Token::Text("") | Token::Seq | Token::Map
+                ) && part.value.parts().next().is_none()
+            }
+            (Comparison::Decoded { skipped, .. }, _) => skipped.contains(&part.name()),
+            _ => true,
+        }
+    }
+
     fn values(&self, first: &Value, second: &Value, field: &str) -> Same {
-        use Token::{Bytes, Map, Seq, Struct, Text, Unit, Variant};
-        let bits = |token: Token| token.exact_float().map(f64::to_bits);
+        use Token::{Map, Seq, Struct, Unit, Variant};
         match (first.token, second.token) {
+            _ if !self.concerns(first) => Ok(()),
             (Unit | Map | Struct, Unit | Map | Struct) => self.entries(first, second, field),
-            // An alias changes the name. So does `#[serde(other)]`, but only to a unit variant.
-            (Variant(name), Variant(other))
-                if name != other
-                    && self.is_decoded()
-                    && second.parts().all(|it| it.value.token == Unit) =>
-            {
+            (Variant(name), Variant(other)) if name != other && !self.may_be_alias(second) => {
                 Err(Error::new(unknown("variant", name)))
             }
             (Seq, Seq) | (Token::Some, Token::Some) | (Variant(_), Variant(_)) => {
                 self.elements(first, second, field)
             }
-            (Text(text), Text(other))
-                if without_sign_of_zero(text) == without_sign_of_zero(other) =>
-            {
-                Ok(())
-            }
-            (Text(text), Bytes(bytes)) | (Bytes(bytes), Text(text))
-                if self.is_decoded() && text.as_bytes() == bytes =>
-            {
-                Ok(())
-            }
-            (one, other) if one == other || bits(one).is_some() && bits(one) == bits(other) => {
-                Ok(())
-            }
+            (one, other) if one == other || self.meaning(first) == self.meaning(second) => Ok(()),
             _ => Err(changed(field)),
         }
     }
@@ -140,178 +179,177 @@ impl Comparison<'_> {
         if is_other_kind && kinds.contains(&Kind::Set) {
             return Err(only_in_one(field, "a set"));
         }
-        let mut others = second.parts();
         // A tuple may have gained elements with defaults.
-        let mismatch = first.parts().find_map(|it| match others.next() {
-            Some(other) => {
-                let error = self.values(&it.value, &other.value, field).err()?;
-                Some((error, Some([it.place, other.place])))
+        let mut others = second.parts();
+        for part in first.parts() {
+            let same = |other: &Part| self.values(&part.value, &other.value, field);
+            let Some(other) = others.next() else {
+                if self.may_lack(second.token, &part) || !self.concerns(&part.value) {
+                    continue;
+                }
+                return Err(changed(field));
+            };
+            let Err(error) = same(&other) else { continue };
+            // Even a `Vec` may have been made from a `HashSet`.
+            let may_have_moved = self.is_decoded() && kinds[1] == Kind::Set
+                || !is_other_kind
+                    && second
+                        .parts()
+                        .any(|it| it.place != other.place && same(&it).is_ok());
+            if !may_have_moved {
+                return Err(error);
             }
-            None if it.value.is_default || *self == Comparison::Shared => None,
-            None => Some((changed(field), None)),
-        });
-        let (error, places) = match mismatch {
-            None => return Ok(()),
-            // With one element left, a second attempt would only double the work at each level.
-            Some((error, Some(places))) if !is_other_kind && others.next().is_some() => {
-                (error, places)
-            }
-            Some((error, _)) => return Err(error),
-        };
-        // A `HashSet` comes back in another order.
-        let hash = |it: &Part| it.value.unordered_hash();
-        let same = |one: &Part, other: &Part| self.values(&one.value, &other.value, field);
-        let rest = pair_up([first, second], places, hash, same)?;
-        let missing =
-            self.find_missing([first, second], rest, |one, other| same(one, other).is_ok());
-        missing.map_or(Ok(()), |_| Err(error))
+            return self.contents(first.parts(), second.parts(), second.token, field);
+        }
+        Ok(())
     }
 
     fn entries(&self, first: &Value, second: &Value, field: &str) -> Same {
-        let hash = |it: &Part| it.key.as_ref().map_or(0, Value::unordered_hash);
-        let places = [Place::default(); 2];
-        let [mut lost, spare] = pair_up([first, second], places, hash, |one, other| {
+        let key = |it: &Part| it.key.as_ref().map_or(0, Value::unordered_hash);
+        // The keys `(1, 2)` and `(2, 1)` have the same hash, so neither is paired.
+        let mut places: HashMap<u64, Option<Place>> = HashMap::new();
+        for other in second.parts() {
+            let place = places.entry(key(&other));
+            place
+                .and_modify(|it| *it = None)
+                .or_insert(Some(other.place));
+        }
+        let mut unpaired = Vec::new();
+        for part in first.parts() {
+            let place = places.get(&key(&part)).copied().flatten();
+            let Some(other) = place.and_then(|it| second.parts_from(it).next()) else {
+                unpaired.push(part.place);
+                continue;
+            };
+            places.remove(&key(&part));
             // Only a field can have a mark.
-            let is_field = one.value.is_default && self.is_decoded();
-            let kind = if is_field { Kind::Field } else { one.key_kind };
+            let is_field = part.value.is_default && self.is_decoded();
+            let kind = if is_field { Kind::Field } else { part.key_kind };
             if kind.differs_from(other.key_kind) {
-                return Err(only_in_one(one.name(), "a field, and not a key of a map,"));
+                return Err(only_in_one(part.name(), NOT_A_KEY));
             }
             let field = if first.token == Token::Struct {
-                one.name()
+                part.name()
             } else {
                 field
             };
-            self.values(&one.value, &other.value, field)
-        })?;
-        let may_be_missing = |it: Part| match (self, second.token) {
-            _ if it.value.is_default => true,
-            (Comparison::Shared, _) => true,
-            // With `flatten`, serde does not say which fields it skips.
-            (_, Token::Map) => it.value.token == Token::None,
-            (Comparison::Decoded(skipped), _) => skipped.contains(&it.name()),
-            (Comparison::Answered, _) => true,
-        };
-        lost.retain(|place| !first.parts_from(*place).next().is_some_and(may_be_missing));
+            self.values(&part.value, &other.value, field)?;
+        }
+        if unpaired.is_empty() {
+            return Ok(());
+        }
         // A field may have an alias, and the key of a map may have gained a field.
-        let is_same = |one: &Part, other: &Part| {
-            let keys = one.key.as_ref().zip(other.key.as_ref());
-            let is_key = second.token == Token::Struct
-                || keys.is_some_and(|(one, other)| self.values(one, other, field).is_ok());
-            is_key && self.values(&one.value, &other.value, field).is_ok()
-        };
-        match self.find_missing([first, second], [lost, spare], is_same) {
-            None => Ok(()),
-            Some("") => Err(changed(field)),
-            Some(name) => Err(Error::new(unknown("field", name))),
-        }
+        let parts = unpaired
+            .iter()
+            .filter_map(|it| first.parts_from(*it).next());
+        let others = second.parts().filter(|it| places.contains_key(&key(it)));
+        self.contents(parts, others, second.token, field)
     }
 
-    /// Returns the name of a `lost` part of `first` that is no `spare` part of `second`.
-    fn find_missing<'a>(
+    /// Compares how often each token occurs under each path of names.
+    fn contents<'a>(
         &self,
-        [first, second]: [&Value<'a>; 2],
-        [lost, mut spare]: [Vec<Place>; 2],
-        is_same: impl Fn(&Part, &Part) -> bool,
-    ) -> Option<&'a str> {
-        for (searches, part) in parts_at(first, &lost).enumerate() {
-            if let Comparison::Decoded(skipped) = self
-                && searches == MAX_SEARCHES
-                && first.token != Token::Struct
+        parts: impl Iterator<Item = Part<'a>>,
+        others: impl Iterator<Item = Part<'a>>,
+        parent: Token,
+        field: &'a str,
+    ) -> Same {
+        let mut counts: HashMap<(u64, u64), Count> = HashMap::new();
+        let root = Path {
+            hash: 0,
+            field,
+            is_optional: false,
+        };
+        for part in parts {
+            self.walk(parent, &part, root, &mut |path, value, _| {
+                let count = counts.entry((path.hash, self.meaning(value))).or_default();
+                let is_compared = self.concerns(value) && !self.may_be_alias(value);
+                count.field = path.field;
+                count.is_compared |= is_compared;
+                count.written += 1;
+                count.marked += u32::from(value.is_default);
+                count.required += u32::from(is_compared && !path.is_optional);
+            });
+        }
+        for other in others {
+            self.walk(parent, &other, root, &mut |path, value, key_kind| {
+                let count = counts.entry((path.hash, self.meaning(value))).or_default();
+                count.read += 1;
+                count.entries += u32::from(key_kind == Kind::Entry);
+            });
+        }
+        let (mut grown, mut spare) = (HashSet::new(), HashMap::<u64, u32>::new());
+        for ((path, meaning), count) in counts.iter().filter(|(_, it)| it.read > it.written) {
+            grown.insert(path);
+            *spare.entry(*meaning).or_default() += count.read - count.written;
+        }
+        for ((path, meaning), count) in counts.iter().filter(|(_, it)| it.is_compared) {
+            if self.is_decoded() && count.marked > 0 && count.marked + count.entries > count.written
             {
-                // Searching for the rest too would take quadratic time. No data may be missing.
-                let (lost, mut counts) = (&lost[searches..], Scalars::default());
-                parts_at(second, &spare).for_each(|it| counts.add(&it));
-                let is_complete = lost.len() <= spare.len()
-                    && parts_at(first, lost).all(|it| counts.take(&it, skipped));
-                return (!is_complete).then_some("");
+                return Err(only_in_one(count.field, NOT_A_KEY));
             }
-            let found = parts_at(second, &spare).position(|other| is_same(&part, &other));
-            let Some(at) = found else {
-                return Some(part.name());
-            };
-            spare.remove(at);
+            if count.read < count.written && grown.contains(path) {
+                return Err(changed(count.field));
+            }
+            if count.read < count.required {
+                // An alias moves data to another path.
+                let spare = spare.entry(*meaning).or_default();
+                let left = spare.checked_sub(count.required - count.read);
+                *spare = left.ok_or_else(|| match count.field {
+                    name if name == field => changed(field),
+                    name => Error::new(unknown("field", name)),
+                })?;
+            }
         }
-        None
+        Ok(())
+    }
+
+    /// Visits all values in a part, each with the kind of its key.
+    fn walk<'a>(
+        &self,
+        parent: Token,
+        part: &Part<'a>,
+        mut path: Path<'a>,
+        visit: &mut dyn FnMut(Path<'a>, &Value, Kind),
+    ) {
+        path.is_optional |= self.may_lack(parent, part);
+        if let Token::Variant(_) = parent {
+            path.hash = parent.form(path.hash);
+        }
+        if !part.name().is_empty() {
+            path.field = part.name();
+        }
+        let key = part.key.iter().filter(|_| part.name().is_empty());
+        for value in key.chain([&part.value]) {
+            path.hash = mix(path.hash, hash_bytes(part.name().as_bytes()));
+            visit(path, value, part.key_kind);
+            value
+                .parts()
+                .for_each(|it| self.walk(value.token, &it, path, visit));
+        }
     }
 }
 
-fn parts_at<'a>(value: &Value<'a>, places: &[Place]) -> impl Iterator<Item = Part<'a>> {
-    places.iter().filter_map(|it| value.parts_from(*it).next())
+/// The way to a value, without the positions in lists.
+#[derive(Clone, Copy)]
+struct Path<'a> {
+    hash: u64,
+    /// The last name.
+    field: &'a str,
+    /// Whether it leads through a part that the second value may lack.
+    is_optional: bool,
 }
 
-/// Compares the parts with equal hashes, from these places on. Returns what is left of each side.
-fn pair_up(
-    [first, second]: [&Value; 2],
-    places: [Place; 2],
-    hash: impl Fn(&Part) -> u64,
-    same: impl Fn(&Part, &Part) -> Same,
-) -> Result<[Vec<Place>; 2], Error> {
-    let others = second.parts_from(places[1]);
-    let mut others: BTreeSet<_> = others.map(|it| (hash(&it), it.place)).collect();
-    let mut lost = Vec::new();
-    for part in first.parts_from(places[0]) {
-        let hash = hash(&part);
-        match others.range((hash, Place::default())..).next().copied() {
-            Some(twin) if twin.0 == hash => {
-                others.remove(&twin);
-                parts_at(second, &[twin.1]).try_for_each(|other| same(&part, &other))?;
-            }
-            _ => lost.push(part.place),
-        }
-    }
-    let mut spare: Vec<_> = others.into_iter().map(|(_, place)| place).collect();
-    spare.sort_unstable();
-    Ok([lost, spare])
-}
-
-/// How often each scalar and each name occurs.
+/// How often one token occurs under one path.
 #[derive(Default)]
-struct Scalars(HashMap<u64, usize>);
-
-impl Scalars {
-    fn id(value: &Value) -> Option<u64> {
-        match value.token {
-            Token::Unit | Token::None | Token::Some | Token::Seq | Token::Map | Token::Struct => {
-                None
-            }
-            Token::Text(it) | Token::Variant(it) => {
-                Some(hash(&without_sign_of_zero(it).as_bytes()))
-            }
-            Token::Bytes(bytes) => Some(hash(&bytes)),
-            token => Some(
-                token
-                    .exact_float()
-                    .map_or_else(|| value.unordered_hash(), f64::to_bits),
-            ),
-        }
-    }
-
-    fn add(&mut self, part: &Part) {
-        for value in part.key.iter().chain([&part.value]) {
-            if let Some(id) = Scalars::id(value) {
-                *self.0.entry(id).or_default() += 1;
-            }
-            value.parts().for_each(|it| self.add(&it));
-        }
-    }
-
-    /// Takes out the data of `part`, and returns whether all of it was there.
-    fn take(&mut self, part: &Part, skipped: &[&str]) -> bool {
-        let value = &part.value;
-        if value.is_default || value.token == Token::None || skipped.contains(&part.name()) {
-            return true;
-        }
-        // A field may have an alias, and so may a variant with contents.
-        let key = part.key.iter().filter(|_| part.key_kind != Kind::Field);
-        key.chain([value]).all(|value| {
-            let is_data = value.parts().all(|it| it.value.token == Token::Unit);
-            let take_one = |id| {
-                let count = self.0.get_mut(&id).filter(|count| **count > 0);
-                count.map(|count| *count -= 1).is_some()
-            };
-            Scalars::id(value).filter(|_| is_data).is_none_or(take_one)
-                && value.parts().all(|it| self.take(&it, skipped))
-        })
-    }
+struct Count<'a> {
+    field: &'a str,
+    is_compared: bool,
+    /// In the first value: in all, with a mark, and where it must not be missing.
+    written: u32,
+    marked: u32,
+    required: u32,
+    /// In the second value: in all, and as an entry of a map.
+    read: u32,
+    entries: u32,
 }

@@ -2,6 +2,7 @@
 //!
 //! For `tag`, `untagged` and `flatten`, serde reads a value into a buffer first, and then drops its
 //! unknown fields without telling us. So such a value is encoded again, and compared with the data.
+//! Everywhere else, the decoder itself sees what a type ignores.
 
 use std::any::type_name;
 
@@ -9,7 +10,7 @@ use serde::Serialize;
 use serde::de::value::BorrowedStrDeserializer;
 use serde::de::{self, DeserializeOwned, DeserializeSeed, Visitor};
 
-use super::compare::{no_default_changed, nothing_lost};
+use super::compare::{EVERYWHERE, Span, nothing_lost};
 use super::format::{Reader, Token, deeper, fits_f32, is_readable};
 use super::marks::without_marked;
 use super::ser::{Encoded, Origins, encode_like};
@@ -27,7 +28,12 @@ pub(crate) fn decode<T: Serialize + DeserializeOwned>(bytes: &[u8]) -> Result<T,
     // A buffer takes all marked values, also those for which the type has no field.
     for shorter in without_marked(bytes) {
         if let Ok((value, _)) = Decoder::new(&shorter).checked(&shorter)
-            && no_default_changed(bytes, &encode_like(&value, bytes, Origins::Record)?).is_ok()
+            && nothing_lost(
+                bytes,
+                EVERYWHERE,
+                &encode_like(&value, bytes, Origins::Skip)?,
+            )
+            .is_ok()
         {
             return Ok(value);
         }
@@ -93,6 +99,8 @@ struct Decoder<'a> {
     is_own: bool,
     is_readable: bool,
     asked: Asked,
+    /// The outermost values that may have gone into a buffer.
+    buffered: Vec<Span>,
 }
 
 /// The vaguest request that a type has made.
@@ -120,6 +128,7 @@ impl<'a> Decoder<'a> {
             is_own: false,
             is_readable: is_readable(bytes),
             asked: Asked::Types,
+            buffered: Vec::new(),
         }
     }
 
@@ -145,7 +154,7 @@ impl<'a> Decoder<'a> {
             }
         }
         let again = encode_like(&value, bytes, Origins::Record)?;
-        nothing_lost(bytes, &again)?;
+        nothing_lost(bytes, &self.buffered, &again)?;
         Ok((value, Some(again.callers)))
     }
 
@@ -223,7 +232,10 @@ impl<'a> Decoder<'a> {
             // Serde ignores the `tag` of a struct, but writes it again. The comparison decides.
             Some(_) if Reader::new(self.reader.rest).token() == Ok(Token::Text(self.within)) => {
                 self.asked = Asked::Buffer;
-                self.reader.skip(self.depth)
+                self.reader.skip(self.depth)?;
+                self.buffered
+                    .push(self.reader.rest.len()..=self.reader.rest.len());
+                Ok(())
             }
             Some(field) if !self.is_lenient => Err(Error::new(unknown("field", field))),
             _ => self.reader.skip(self.depth),
@@ -278,7 +290,11 @@ impl<'a> de::Deserializer<'a> for &mut Decoder<'a> {
             Token::Text(_) if !type_name::<V>().starts_with("serde::") => Asked::AnyText,
             _ => Asked::Buffer,
         });
-        self.visit(token, None, visitor)
+        let (start, earlier) = (self.reader.rest.len(), self.buffered.len());
+        let value = self.visit(token, None, visitor);
+        self.buffered.truncate(earlier);
+        self.buffered.push(self.reader.rest.len()..=start);
+        value
     }
 
     fn deserialize_identifier<V: Visitor<'a>>(self, visitor: V) -> Result<V::Value, Error> {
@@ -343,7 +359,7 @@ impl<'a> de::Deserializer<'a> for &mut Decoder<'a> {
         let outer = self.depth;
         self.depth = deeper(outer)?;
         let value = match self.reader.token()? {
-            Token::Variant(variant) if variants.contains(&variant) => {
+            Token::Variant(variant) if self.is_lenient || variants.contains(&variant) => {
                 visitor.visit_enum(Variant(self, variant))
             }
             // `#[serde(other)]` would turn it into another variant.

@@ -139,7 +139,11 @@ fn family(value: &Value, within: u64) -> Option<u64> {
     matches!(value.token, Token::Struct | Token::Map).then_some(())?;
     let fields = value.parts().filter(|it| it.key_kind != Kind::Entry);
     fields.enumerate().try_fold(hash(&within), |sum, (at, it)| {
-        let may_be_field = value.token == Token::Struct || at < MAX_FIELDS && !it.name().is_empty();
+        let is_text = it
+            .key
+            .as_ref()
+            .is_some_and(|key| matches!(key.token, Token::Text(_)));
+        let may_be_field = value.token == Token::Struct || at < MAX_FIELDS && is_text;
         may_be_field.then(|| sum.wrapping_add(hash(&it.name())))
     })
 }

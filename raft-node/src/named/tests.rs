@@ -340,10 +340,13 @@ fn only_a_decimal_zero_may_lose_its_sign() {
             Unsigned(text.replace('-', ""))
         }
     }
+    #[derive(Serialize, Deserialize)]
+    #[serde(untagged)]
+    enum Hidden {
+        Number(Unsigned),
+    }
     for (text, is_same) in [("-0", true), ("-0.00", true), ("-0.10", false)] {
-        // The JSON value makes the decoder compare what it has read with the data.
-        let bytes = encode(&(text, 1)).unwrap();
-        let read = decode::<(Unsigned, serde_json::Value)>(&bytes);
+        let read = decode::<Hidden>(&encode(text).unwrap());
         assert_eq!(read.is_ok(), is_same, "{text}");
     }
 }

@@ -26,6 +26,8 @@ pub(super) struct Value<'a> {
     pub(super) is_default: bool,
     /// What has written this sequence, map or struct.
     pub(super) origin: Origin,
+    /// The number of bytes that follow the value.
+    pub(super) end: usize,
     /// Stands after the token.
     inside: Reader<'a>,
     origins: Origins<'a>,
@@ -42,7 +44,7 @@ pub(super) struct Part<'a> {
 }
 
 /// Where a part begins in its value.
-#[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Default, PartialEq, Eq)]
 pub(super) struct Place {
     bytes: usize,
     origins: usize,
@@ -90,6 +92,7 @@ impl<'a> Value<'a> {
             token,
             is_default,
             origin: origin.unwrap_or_default(),
+            end: 0,
             inside: from.clone(),
             origins,
         })
@@ -97,7 +100,14 @@ impl<'a> Value<'a> {
 
     fn read(from: &mut Reader<'a>, origins: Origins<'a>) -> Option<Self> {
         let value = Value::begin(from, origins)?;
-        from.skip_parts(value.token, 0).ok().map(|()| value)
+        from.skip_parts(value.token, 0).ok()?;
+        let end = from.rest.len();
+        Some(Value { end, ..value })
+    }
+
+    /// The number of bytes that follow the first token.
+    pub(super) fn start(&self) -> usize {
+        self.inside.rest.len()
     }
 
     pub(super) fn parts(&self) -> impl Iterator<Item = Part<'a>> {
