@@ -21,7 +21,7 @@ use std::path::{Path, PathBuf};
 
 use raft_kernel::{ConfState, EntryId, Index, NodeId};
 
-use crate::disk::{Directory, Lock, RealDirectory};
+use crate::disk::{Directory, Lock, RealDirectory, private_file};
 use crate::import::{self, Data};
 use crate::machine::{Image, Machine};
 use crate::named::Schema;
@@ -74,11 +74,7 @@ fn write<M: Machine>((last, image): (EntryId, Image), path: &Path) -> io::Result
     let mut unfinished = path.as_os_str().to_owned();
     unfinished.push(format!(".{:016x}.tmp", random()));
     let written = (|| {
-        let mut options = File::options();
-        // The file has all of the service's data.
-        #[cfg(unix)]
-        std::os::unix::fs::OpenOptionsExt::mode(&mut options, 0o600);
-        let file = options.write(true).create_new(true).open(&unfinished)?;
+        let file = private_file().create_new(true).open(&unfinished)?;
         let mut to = BufWriter::new(Summing(&file, crc32fast::Hasher::new()));
         let mut head = Vec::new();
         codec::write(&(MAGIC, VERSION, last.index, last.term), &mut head)?;
@@ -155,7 +151,8 @@ pub fn restore<M: Machine>(file: &Path, directory: &Path) -> Result<Index, Store
     if let Some(now) = positions::schemas::<M>() {
         let mut replica = Replica::<M>::new();
         // A backup has no commands.
-        replica.misreads = schemas.and_then(|it| positions::misreads::<M>(&now[1..], &it[1..]));
+        let schemas = schemas.filter(|_| !M::IS_LENIENT);
+        replica.misreads = schemas.and_then(|it| positions::misreads(&now[1..], &it[1..]));
         let restored = replica.restore_over(last, ConfState::default(), &mut state);
         restored.map_err(failed)?;
         state = open(file).map_err(failed)?.2;

@@ -64,6 +64,15 @@ pub(crate) struct SharedState {
 }
 
 impl SharedState {
+    /// Lists the members for a message. The cluster may have chosen their ids, which then say little.
+    pub(crate) fn legend(&self) -> String {
+        let all = self
+            .members
+            .iter()
+            .map(|(id, it)| format!("node {id} is at {}", it.address));
+        all.collect::<Vec<_>>().join(", ")
+    }
+
     /// Whether node `id` is known to be no member any more.
     pub(crate) fn has_left(&self, id: NodeId) -> bool {
         id <= self.highest_id

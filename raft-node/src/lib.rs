@@ -1,43 +1,45 @@
 #![doc = include_str!("../README.md")]
-//!
-//! # Code map
-//!
-//! A module imports only those below it, and a test checks that.
-//!
-//! | module | purpose |
-//! |---|---|
-//! | [`testing`] | an in-memory disk, a simulated cluster, and conformance tests |
-//! | [`upgrades`] | a guide to changing your types |
-//! | [`backup`] | backups, and recovery from a lost majority |
-//! | [`import`] | creates a node from the data of another program |
-//! | [`offline`] | reads the state of a stopped node |
-//! | [`once`] | safe retries for clients outside the process |
-//! | `node` | the threads and tasks of a running node; decides when the members compare their states |
-//! | `membership` | decides who founds, joins, votes in and leaves a cluster |
-//! | `control` | what a node's tasks ask of its driver, and what the driver publishes |
-//! | `start_error` | why a node fails to start |
-//! | `tls` | mutual TLS between nodes, with the cargo feature `tls` |
-//! | [`transport`] | connections and the protocol between nodes; decides when all members support a new version |
-//! | `work` | does the core's work on the stores and the state machine; decides when to take a snapshot |
-//! | `counters` | counts what a node does |
-//! | `core` | drives the engine without clocks, disks or networks; decides on retries, reads, failover, how much log to keep, and which commands a member cannot read |
-//! | `replica` | the replicated state: your state machine, client sessions and members |
-//! | [`store`] | the traits for durable storage, and their files |
-//! | [`wal`] | the write-ahead log; decides whether its end is torn or damaged |
-//! | [`disk`] | files and directories |
-//! | `machine` | the traits for your state machine, and the choice of its encoding |
-//! | [`divergence`] | notices when members reach different states |
-//! | `digest` | a summary of a state, by which members compare it |
-//! | `named` | the encoding by name |
-//! | `codec` | the encoding by position |
-//! | `context` | the index, time and version of a command |
-//! | `error` | why a request fails |
-//! | `stop` | why a node stops |
-//! | [`timeline`] | shows where a slow request spent its time |
-//! | `random` | random ids |
-//! | [`address`] | parses addresses |
-//! | [`text`] | reads text files that people edit |
 
+// Code map
+//
+// A module imports only those below it, and a test checks that. Public items that only
+// `raft-kv` needs are hidden from the documentation, but are as stable as the others.
+//
+// | module | purpose |
+// |---|---|
+// | `testing` | an in-memory disk, a simulated cluster, and conformance tests |
+// | `upgrades` | a guide to changing your types |
+// | `backup` | backups, and recovery from a lost majority |
+// | `import` | creates a node from the data of another program |
+// | `offline` | reads the state of a stopped node |
+// | `once` | safe retries for clients outside the process |
+// | `node` | the threads and tasks of a running node; decides when the members compare their states |
+// | `membership` | decides who founds, joins, votes in and leaves a cluster |
+// | `control` | what a node's tasks ask of its driver, and what the driver publishes |
+// | `start_error` | why a node fails to start |
+// | `tls` | mutual TLS between nodes, with the cargo feature `tls` |
+// | `transport` | connections and the protocol between nodes; decides when all members support a new version |
+// | `work` | does the core's work on the stores and the state machine; decides when to take a snapshot |
+// | `counters` | counts what a node does |
+// | `core` | drives the engine without clocks, disks or networks; decides on retries, reads, failover, how much log to keep, and which commands a member cannot read |
+// | `replica` | the replicated state: your state machine, client sessions and members |
+// | `store` | the traits for durable storage, and their files |
+// | `wal` | the write-ahead log; decides whether its end is torn or damaged |
+// | `disk` | files and directories |
+// | `machine` | the traits for your state machine, and the choice of its encoding |
+// | `divergence` | notices when members reach different states |
+// | `digest` | a summary of a state, by which members compare it |
+// | `named` | the encoding by name |
+// | `codec` | the encoding by position |
+// | `context` | the index, time and version of a command |
+// | `error` | why a request fails |
+// | `stop` | why a node stops |
+// | `timeline` | shows where a slow request spent its time |
+// | `random` | random ids |
+// | `address` | parses addresses |
+// | `text` | reads text files that people edit |
+
+#[doc(hidden)]
 pub mod address;
 pub mod backup;
 mod codec;
@@ -49,6 +51,7 @@ mod digest;
 pub mod disk;
 pub mod divergence;
 mod error;
+#[doc(hidden)]
 pub mod import;
 mod machine;
 mod membership;
@@ -62,6 +65,7 @@ mod start_error;
 mod stop;
 pub mod store;
 pub mod testing;
+#[doc(hidden)]
 pub mod text;
 pub mod timeline;
 #[cfg(feature = "tls")]

@@ -142,10 +142,7 @@ impl Drop for Scratch {
 
 /// Copies the data in a node's directory into a new one, which only this user can read.
 fn copy_files(from: &Path, to: &Path) -> io::Result<()> {
-    let mut builder = fs::DirBuilder::new();
-    #[cfg(unix)]
-    std::os::unix::fs::DirBuilderExt::mode(&mut builder, 0o700);
-    builder.recursive(true).create(to)?;
+    RealDirectory::open(to)?;
     for entry in fs::read_dir(from)? {
         let entry = entry?;
         let (name, path) = (entry.file_name(), entry.path());

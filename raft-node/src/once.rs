@@ -248,6 +248,7 @@ impl<M: Machine> Machine for Once<M> {
 
     const CLUSTER_VERSIONS: RangeInclusive<u32> = M::CLUSTER_VERSIONS;
     const NAMED_SINCE: Option<u32> = M::NAMED_SINCE;
+    const IS_LENIENT: bool = M::IS_LENIENT;
     const HAS_DIGEST: bool = M::HAS_DIGEST;
 
     fn new() -> Self {

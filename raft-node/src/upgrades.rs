@@ -36,6 +36,27 @@
 //! `untagged` enum have no names, so add new ones at the end. Do not move a field such as an
 //! `IpAddr` under `flatten`, where serde reads only its human-readable form.
 //!
+//! Under `tag`, `untagged` and `flatten`, two more changes fail: a first field for a unit variant of a
+//! plain enum, which serde cannot read, and an `alias` for a tag or a unit variant, which looks like
+//! `#[serde(other)]`.
+//!
+//! # Opening refused data
+//!
+//! A node does not start, or stops, if its types would drop, round or misread stored data. To read
+//! it anyway, copy the directory, and add this line to your state machine:
+//!
+//! ```
+//! const IS_LENIENT: bool = true;
+//! ```
+//!
+//! The node then takes whatever serde makes of its snapshots, its log and a backup, and **its next
+//! snapshot lacks what did not fit**. Run that program on all members, or they may diverge. New
+//! commands are still checked. Remove the line once every member has taken a snapshot; in version 1,
+//! also delete the file `types`.
+//!
+//! No option reads what serde itself rejects. Give a missing field `#[serde(default)]`, and bring back
+//! an unknown variant or the former type of a value. By position, restore the former fields.
+//!
 //! # How commands are checked
 //!
 //! Each node announces its types and a checksum of its executable through the log. While members
@@ -73,6 +94,10 @@
 //! - **What serde leaves out without a trace.** After a field of a tuple that `skip_serializing_if`
 //!   omits, the others move up. A flattened `None` comes back as `Some` if all its fields are
 //!   optional. Avoid both.
+//! - **Which element of a set has become which.** If a collection comes back in another order, the
+//!   node only counts the values under each name.
+//! - **Why a hidden field is gone.** It counts as an `alias` if a new field has the same value, and as
+//!   skipped if it was empty and its struct uses `flatten`.
 //! - **The types that wrote earlier data.** A set reads a stored list, without its order and its
 //!   duplicates. A flattened map takes a stored field that is not marked as a default, and a new
 //!   field takes a stored entry of its name.
@@ -83,6 +108,7 @@
 //! These defaults may get no mark, and then count as something new:
 //!
 //! - `Some` in a hidden type
+//! - any in a command or a state that writes a `HashSet` as a text
 //! - a field of a command that has more than 64 fields and flattened entries in one struct
 //! - a field of a hidden type that has replaced two old ones, if only one of those had the field
 //!

@@ -1,6 +1,6 @@
 //! Ensures that only one process uses a node's directory.
 
-use std::fs::{File, OpenOptions};
+use std::fs::File;
 use std::io::{self, Read, Write};
 use std::path::Path;
 
@@ -24,9 +24,7 @@ impl Drop for Lock {
 impl Lock {
     /// Locks the directory for a node.
     pub(crate) fn take(directory: &Path) -> Result<Lock, String> {
-        let mut options = OpenOptions::new();
-        options.read(true).write(true).create(true).truncate(false);
-        let file = options.open(directory.join(NAME));
+        let file = super::private_file().open(directory.join(NAME));
         let mut file = file.map_err(|error| cannot_lock(directory, &error))?;
         let locked = fs4::FileExt::try_lock(&file);
         check(

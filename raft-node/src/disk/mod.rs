@@ -14,6 +14,7 @@ use std::ops::Range;
 
 pub(crate) use lock::Lock;
 pub use real::RealDirectory;
+pub(crate) use real::private_file;
 pub use reserve::release_reserve;
 pub use stopped::StoppedDirectory;
 

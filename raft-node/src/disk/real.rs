@@ -1,6 +1,6 @@
 //! The operating system's file system.
 
-use std::fs::{self, File, OpenOptions};
+use std::fs::{self, DirBuilder, File, OpenOptions};
 use std::io;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
@@ -15,9 +15,12 @@ pub struct RealDirectory {
 
 impl RealDirectory {
     /// Opens the directory at `path`. Creates it and its parents if they are missing, and makes
-    /// them durable.
+    /// them durable. On Unix, only its owner can enter the new directory.
     pub fn open(path: &Path) -> io::Result<Self> {
-        create_durably(path)?;
+        let builder = &mut DirBuilder::new();
+        #[cfg(unix)]
+        std::os::unix::fs::DirBuilderExt::mode(builder, 0o700);
+        create_durably(path, builder)?;
         Ok(RealDirectory::existing(path))
     }
 
@@ -34,7 +37,16 @@ impl RealDirectory {
     }
 }
 
-fn create_durably(path: &Path) -> io::Result<()> {
+/// Options that open a file, or create one that only its owner can read.
+pub(crate) fn private_file() -> OpenOptions {
+    let mut options = OpenOptions::new();
+    #[cfg(unix)]
+    std::os::unix::fs::OpenOptionsExt::mode(&mut options, 0o600);
+    options.read(true).write(true).create(true);
+    options
+}
+
+fn create_durably(path: &Path, builder: &DirBuilder) -> io::Result<()> {
     let above = path.parent().filter(|above| !above.as_os_str().is_empty());
     let above = above.unwrap_or(Path::new("."));
     if path.is_dir() {
@@ -51,8 +63,8 @@ fn create_durably(path: &Path) -> io::Result<()> {
             target.display()
         )));
     }
-    create_durably(above)?;
-    match fs::create_dir(path) {
+    create_durably(above, &DirBuilder::new())?;
+    match builder.create(path) {
         Err(error) if error.kind() != io::ErrorKind::AlreadyExists || !path.is_dir() => Err(error),
         _ => sync_directory(above),
     }
@@ -63,9 +75,7 @@ impl Directory for RealDirectory {
 
     fn create(&self, name: &str, length: u64) -> io::Result<File> {
         let path = self.path.join(name);
-        let mut options = OpenOptions::new();
-        options.read(true).write(true).create(true).truncate(true);
-        let file = options.open(path)?;
+        let file = private_file().truncate(true).open(path)?;
         if length > 0 {
             match fs4::FileExt::allocate(&file, length) {
                 Err(error) if super::is_full(&error) => return Err(error),

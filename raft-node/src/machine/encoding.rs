@@ -257,15 +257,26 @@ pub(crate) fn header_length<M: Machine>(bytes: &[u8]) -> usize {
     }
 }
 
-/// Decodes a command from the log. The error says what does not fit.
-pub(crate) fn decode_command<C: Serialize + DeserializeOwned>(
+/// Decodes a command from the log. The error says what does not fit, and what to do.
+pub(crate) fn decode_command<M: Machine>(
     bytes: &[u8],
     is_named: bool,
-) -> Result<C, String> {
+) -> Result<M::Command, String> {
     if is_named {
-        return named::decode(bytes).map_err(|why| why.to_string());
+        return decode_stored::<M, _>(bytes);
     }
-    codec::decode(bytes).map_err(|_| "its fields or variants differ".to_owned())
+    codec::decode(bytes).map_err(|_| format!("its fields or variants differ. {KEEP_POSITIONS}"))
+}
+
+/// Decodes a value by name. The error offers [`Machine::IS_LENIENT`] only if that would help.
+fn decode_stored<M: Machine, T: Serialize + DeserializeOwned>(bytes: &[u8]) -> Result<T, String> {
+    named::decode(bytes).or_else(|why| {
+        match named::without_panic(|| named::decode_leniently(bytes)) {
+            Ok(value) if M::IS_LENIENT => Ok(value),
+            Ok(_) => Err(format!("{why}. {RUN_THE_WRITER}. {BE_LENIENT}")),
+            Err(why) => Err(format!("{why}. {RUN_THE_WRITER}")),
+        }
+    })
 }
 
 pub(crate) fn image<S: StateMachine>(state: &S, readers: &Readers) -> io::Result<Image> {
@@ -374,17 +385,20 @@ pub(crate) fn restore<S: StateMachine>(from: &mut dyn Read) -> io::Result<S> {
     let length: u64 = codec::read(from)?;
     let mut bytes = Vec::new();
     from.take(length).read_to_end(&mut bytes)?;
-    named::decode(&bytes).map_err(|why| {
+    decode_stored::<S, _>(&bytes).map_err(|why| {
         incompatible(format!(
-            "this program, of version {}, cannot read the stored `{name}`: {why}. {RUN_THE_WRITER}",
-            S::VERSION
+            "this program cannot read the stored `{name}`: {why}"
         ))
     })
 }
 
 /// What to do about data by name that this program cannot read.
-pub(crate) const RUN_THE_WRITER: &str = "The data comes from a program with other types, and \
-    nothing was changed. Start this node with that program, or with one that can read its data";
+const RUN_THE_WRITER: &str = "Nothing was changed. Start this node with the program that wrote the \
+    data, or give your types a place for it: see the documentation of `raft_node::upgrades`";
+
+/// How to get past a refusal.
+pub(crate) const BE_LENIENT: &str = "To open the data anyway, and lose what does not fit, add \
+    `const IS_LENIENT: bool = true;` to your state machine";
 
 /// Explains a failure to decode the type `name` by position, unless the disk is the cause.
 pub(crate) fn misfit(name: &str, error: io::Error) -> io::Error {

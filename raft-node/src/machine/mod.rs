@@ -62,6 +62,10 @@ pub trait StateMachine: Default + Serialize + DeserializeOwned + Send + 'static 
     /// `HashMap`, because serde shows them all as lists.
     const IS_ORDERED: bool = false;
 
+    /// Whether to read stored data even if these types drop, round or misread some of it. See
+    /// [Opening refused data](crate::upgrades#opening-refused-data) before you set this.
+    const IS_LENIENT: bool = false;
+
     /// The newest cluster version that this program understands. A cluster rises to a version once
     /// all members are connected and understand it, and it never falls.
     ///
@@ -163,6 +167,9 @@ pub trait Machine: Send + 'static {
     /// remains up to the machine.
     const NAMED_SINCE: Option<u32> = None;
 
+    /// Applies [`StateMachine::IS_LENIENT`] to the commands that are stored by name.
+    const IS_LENIENT: bool = false;
+
     /// Whether the machine implements `state_digest`.
     #[doc(hidden)]
     const HAS_DIGEST: bool = false;
@@ -194,6 +201,7 @@ pub trait Machine: Send + 'static {
     /// says something about a command, such as who sent it, without changing the command's type.
     /// It comes from [`Node::propose_with_header`](crate::Node::propose_with_header), and arrives
     /// as [`Context::header`]. A machine with [`NAMED_SINCE`](Machine::NAMED_SINCE) has no headers.
+    #[doc(hidden)]
     fn header_length(entry: &[u8]) -> usize {
         let _ = entry;
         0
@@ -331,6 +339,7 @@ impl<S: StateMachine> Machine for S {
         S::OLDEST_VERSION..=S::VERSION
     };
     const NAMED_SINCE: Option<u32> = if S::VERSION > 1 { Some(2) } else { None };
+    const IS_LENIENT: bool = <S as StateMachine>::IS_LENIENT;
     const HAS_DIGEST: bool = true;
 
     fn new() -> Self {

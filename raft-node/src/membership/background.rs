@@ -1,12 +1,14 @@
 //! The background tasks of a member: they find the other members, make the node a voter, and detect
 //! its removal.
 
+use std::io::Write;
 use std::sync::Arc;
 use std::time::Duration;
 
 use raft_kernel::NodeId;
 use tokio::sync::mpsc::Receiver;
 use tokio::time::{sleep, timeout};
+use tracing::subscriber::NoSubscriber;
 
 use super::changes::Membership;
 use super::compare::check_twin;
@@ -141,10 +143,11 @@ pub(crate) async fn notice_removal<T: Transport>(
         member: local.member.clone(),
     });
     let mut shared = membership.shared.clone();
-    let mut has_warned = false;
+    let (mut has_warned, mut has_warned_of_address) = (false, false);
+    let is_called = || Arc::strong_count(&local.callers) > 1;
     while shared.wait_for(|shared| !is_heard(shared)).await.is_ok() {
         if timeout(patience, shared.wait_for(is_heard)).await.is_ok() {
-            has_warned = false;
+            (has_warned, has_warned_of_address) = (false, false);
             continue;
         }
         // Ask the leader first: if it confirms the membership, no other node needs to be asked.
@@ -154,11 +157,16 @@ pub(crate) async fn notice_removal<T: Transport>(
         let is_alone = !addresses.is_empty() && membership.reachable().await.len() == 1;
         if is_alone && !std::mem::replace(&mut has_warned, true) {
             let tried: Vec<&str> = addresses.iter().map(|(_, address)| &**address).collect();
-            tracing::warn!(
+            let warning = format!(
                 "no other member answers, at {}. If the members have moved, list their new \
                  addresses in this node's options, or in peers.txt in its directory",
                 tried.join(", ")
             );
+            tracing::warn!("{warning}");
+            // A member that calls is running, so its address is wrong.
+            if is_called() {
+                print_if_unlogged(&warning);
+            }
         }
         for (id, address) in addresses {
             let answer = ask(&transport, &address, &hello, &request).await;
@@ -173,9 +181,29 @@ pub(crate) async fn notice_removal<T: Transport>(
                 let _ = membership.control.send(Control::Removed).await;
                 return;
             }
+            if answer.is_ok()
+                && !is_alone
+                && !is_called()
+                && !std::mem::replace(&mut has_warned_of_address, true)
+            {
+                let warning = format!(
+                    "this node reaches the member at {address}, but no member has connected to {}, \
+                     which it advertises. Check that address, and any firewall in between",
+                    local.member.address
+                );
+                tracing::warn!("{warning}");
+                print_if_unlogged(&warning);
+            }
             if leader == Some(id) && matches!(answer, Ok(Reply::Join(JoinAnswer::Joined { .. }))) {
                 break;
             }
         }
+    }
+}
+
+/// Prints a warning on standard error if the program has no subscriber for `tracing`.
+pub(super) fn print_if_unlogged(warning: &str) {
+    if tracing::dispatcher::get_default(tracing::Dispatch::is::<NoSubscriber>) {
+        let _ = writeln!(std::io::stderr(), "raft-node: {warning}");
     }
 }

@@ -241,7 +241,8 @@ impl Membership {
                 return Ok(None);
             }
             if !anyway {
-                check_majority(&shared.conf_state, id, &reachable)?;
+                check_majority(&shared.conf_state, id, &reachable)
+                    .map_err(|why| format!("{why} ({})", shared.legend()))?;
             }
             Ok(Some(ConfChange::single(Change::Remove(id))))
         })

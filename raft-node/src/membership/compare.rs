@@ -5,6 +5,10 @@
 //! cluster is enough. A node compares before it starts, and whenever it is not connected to a
 //! majority of the listed nodes.
 //!
+//! Nobody updates such lists, and a former member's host may run another cluster. So once a cluster
+//! has had a second member, its stored members take the place of the list. The exception is a listed
+//! cluster that expects a member at this node's address: then the directory is the wrong one.
+//!
 //! A node that is alone may have no list. But if it has lost its directory, or was restored while its
 //! old cluster still runs, that cluster keeps trying to connect to it. The node then does not run
 //! either.
@@ -14,6 +18,7 @@
 
 use std::collections::BTreeMap;
 use std::fs;
+use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
@@ -24,9 +29,10 @@ use tokio::time::sleep;
 
 use super::changes::Membership;
 use crate::control::Control;
+use crate::disk::private_file;
 use crate::start_error::{StartError, StartErrorKind};
 use crate::store::Stable;
-use crate::transport::{Local, Peer, Survey, Transport, probe, survey};
+use crate::transport::{Host, Local, Peer, Question, Reply, Survey, Transport, ask, probe, survey};
 
 /// The pause between two comparisons. It is shorter than an election timeout, so a node usually
 /// stops before another cluster that starts later has a leader.
@@ -43,6 +49,9 @@ const RESTORED_LISTENING: Duration = Duration::from_millis(1300);
 /// given way. Without it, a node that is restarted automatically would start to serve as soon as
 /// those members were down for a moment.
 const RIVALS: &str = "other-cluster.txt";
+
+/// The maximum number of addresses that a node probes because a member has named them.
+pub(super) const MAX_UNLISTED: usize = 64;
 
 /// What a node needs for the comparison.
 pub(crate) struct Comparison<T> {
@@ -69,12 +78,13 @@ impl<T: Transport> Comparison<T> {
         Ok(())
     }
 
-    /// Fails if a node with the stored addresses `contacts` must not start.
+    /// Fails if a node with the stored addresses `contacts` must not start. `has_grown` says that
+    /// its cluster is known to have had a second member.
     pub(crate) async fn before_start(
         &self,
         listed: &[String],
         contacts: &BTreeMap<NodeId, String>,
-        saved: &Stable,
+        (saved, has_grown): (&Stable, bool),
     ) -> Result<(), StartError> {
         // An imported node that has never run has only a placeholder for its address.
         let has_run = contacts.len() > 1 || saved.vote.is_some();
@@ -91,7 +101,8 @@ impl<T: Transport> Comparison<T> {
         };
         let hello = self.local.hello_to_probe();
         let found = survey(&self.transport, listed, &hello, is_enough).await;
-        self.judge(&found, is_minority(&found))?;
+        let stored = (has_grown || contacts.len() > 1 || self.local.id > 1).then_some(contacts);
+        self.judge(&found, stored, is_minority(&found)).await?;
         if contacts.len() <= 1 && (was_refused || !has_run) {
             self.listen(RESTORED_LISTENING).await?;
         }
@@ -203,26 +214,61 @@ impl<T: Transport> Comparison<T> {
         members.extend(&shared.conf_state.voters);
         // Without a leader, the node cannot accept writes, and may not know all members yet.
         let is_minority = shared.leader.is_some() && 2 * members.len() <= found.size;
-        self.judge(&found, is_minority)
+        // There is no view while the node replays its log, and so passes through former members.
+        let Some(view) = membership.view().await else {
+            return Ok(());
+        };
+        let stored = (membership.shared.borrow().highest_id > 1).then_some(&view.roster);
+        self.judge(&found, stored, is_minority).await
     }
 
-    /// Applies the rule. `is_minority` says that this cluster has no majority of the listed nodes.
-    fn judge(&self, found: &Survey, is_minority: bool) -> Result<(), StartError> {
+    /// Whether the cluster of the node at `address` has a member, or a place for one, at an address
+    /// that leads to this node.
+    async fn is_expected_by(&self, address: &str) -> bool {
+        let hello = self.local.hello_to_probe();
+        let Ok(Reply::View(Some(view))) =
+            ask(&self.transport, address, &hello, &Question::Admission).await
+        else {
+            return false;
+        };
+        let roster: Vec<_> = view.roster.into_values().take(MAX_UNLISTED).collect();
+        let has_alias = |found: &Survey| !found.aliases.is_empty();
+        roster.contains(&self.local.member.address)
+            || has_alias(&survey(&self.transport, &roster, &hello, has_alias).await)
+    }
+
+    /// Applies the rule. `stored` has the members, unless this node has always been alone.
+    /// `is_minority` says that this cluster has no majority of the listed nodes.
+    async fn judge(
+        &self,
+        found: &Survey,
+        stored: Option<&BTreeMap<NodeId, String>>,
+        is_minority: bool,
+    ) -> Result<(), StartError> {
         let own = self.local.cluster;
         let (mut others, mut running) = (Vec::new(), Vec::new());
+        let (mut replaced, mut list_counts) = (0, stored.is_none());
         for (address, peer) in &found.peers {
             if let Peer::Member {
+                member,
                 cluster,
                 is_starting,
-                ..
             } = peer
                 && *cluster != own
             {
                 others.push(format!("{address} belongs to cluster {cluster:016x}"));
                 running.extend((!is_starting).then_some(address.as_str()));
+                let mut members = stored.into_iter().flatten();
+                replaced +=
+                    usize::from(members.any(|(_, it)| it == address || *it == member.address));
+                list_counts = list_counts || !is_starting && self.is_expected_by(address).await;
             }
         }
-        if others.is_empty() || !is_minority && 2 * others.len() < found.size {
+        let is_outnumbered = match stored {
+            Some(members) if !list_counts => 2 * replaced >= members.len(),
+            _ => is_minority || 2 * others.len() >= found.size,
+        };
+        if others.is_empty() || !is_outnumbered {
             return Ok(());
         }
         if is_minority && !running.is_empty() {
@@ -280,7 +326,8 @@ fn read_rivals(directory: &Path) -> Vec<String> {
 
 fn remember_rivals(directory: &Path, addresses: &[&str]) {
     let path = directory.join(RIVALS);
-    if let Err(error) = fs::write(&path, addresses.join("\n") + "\n") {
+    let file = private_file().truncate(true).open(&path);
+    if let Err(error) = file.and_then(|mut it| writeln!(it, "{}", addresses.join("\n"))) {
         tracing::warn!("cannot write {}: {error}", path.display());
     }
 }

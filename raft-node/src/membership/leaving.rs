@@ -16,11 +16,11 @@ pub(crate) async fn request_removal(
     let mut refusal = None;
     let mut failure = format!("node {id} has no connection to another member");
     for (other, address) in others {
-        match ask(other, address, Question::Remove(id)).await {
+        match ask(other, address.clone(), Question::Remove(id)).await {
             Ok(Reply::Removed(Ok(()))) => return Ok(()),
             Ok(Reply::Removed(Err(why))) => refusal = Some(why),
-            Ok(_) => failure = format!("unexpected reply from node {other}"),
-            Err(why) => failure = format!("cannot reach node {other}: {why}"),
+            Ok(_) => failure = format!("unexpected reply from node {other} at {address}"),
+            Err(why) => failure = format!("cannot reach node {other} at {address}: {why}"),
         }
     }
     Err(refusal.unwrap_or(failure))

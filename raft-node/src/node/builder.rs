@@ -166,6 +166,8 @@ impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
     }
 
     /// Sets the address at which other nodes reach this one, if it differs from the listen address.
+    /// If none has connected to it after 50 ticks without a leader, the node warns: through
+    /// `tracing`, or else on standard error.
     pub fn advertise(mut self, address: impl Into<String>) -> Self {
         self.advertise = Some(address.into());
         self
@@ -252,6 +254,7 @@ impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
     /// one, and must not block. The cluster expects that member at both, so a node that starts at
     /// either with an empty directory replaces it. Keep the moves in the state machine, so that all
     /// members agree. A member that keeps its directory can move without this.
+    #[doc(hidden)]
     pub fn planned_moves(
         mut self,
         moves: impl Fn(&str) -> Option<String> + Send + Sync + 'static,
@@ -281,9 +284,10 @@ impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
     /// create or to join a cluster.
     ///
     /// A member asks its peers where the others are, which is needed if all of them have moved. It
-    /// also refuses to start, or stops, if half of the listed nodes belong to other clusters. If its
-    /// own cluster has no majority of the listed nodes, for example because it was just restored
-    /// from a backup, one peer in another cluster is enough.
+    /// also refuses to start, or stops, if half of the listed nodes belong to another cluster that
+    /// expects a member at its address, or if other clusters have replaced half of its members. If
+    /// it has always been alone, as after a restore, one peer in another cluster is enough.
+    /// Otherwise, an outdated list does no harm.
     pub fn peer(mut self, address: impl Into<String>) -> Self {
         self.peers.push(address.into());
         self

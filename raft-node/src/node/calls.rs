@@ -19,6 +19,7 @@ impl<M: Machine> Node<M> {
     /// Sets the function that answers [calls](Node::call) to this node, or declines them with
     /// `None`. Only the first handler counts. If it owns a handle of this node, the node runs until
     /// it is [stopped](Node::stop).
+    #[doc(hidden)]
     pub fn answer_calls<F>(&self, handler: impl Fn(Bytes) -> F + Send + Sync + 'static)
     where
         F: Future<Output = Option<Bytes>> + Send + 'static,
@@ -32,6 +33,7 @@ impl<M: Machine> Node<M> {
     ///
     /// Each concurrent call takes a connection, so batch your requests. Use a
     /// [cluster version](Machine::CLUSTER_VERSIONS) to rule out nodes that lack this method.
+    #[doc(hidden)]
     pub async fn call(&self, id: NodeId, request: Bytes) -> Option<Bytes> {
         if request.len() > MAX_VALUE {
             return None;

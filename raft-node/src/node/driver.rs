@@ -242,13 +242,13 @@ where
             self.tally.count_comparison();
             if let Some(new) = findings.record(comparison, |id| !shared.has_left(*id)) {
                 self.tally.count_divergence();
-                tracing::error!("{new}");
+                tracing::error!("{new} ({})", shared.legend());
             }
         });
         match &self.findings.borrow().divergence {
             Some(why) if must_stop => Err(End::Failed(StopReason::new(
                 StopKind::Diverged,
-                why.to_string(),
+                format!("{why} ({})", shared.legend()),
             ))),
             _ => Ok(()),
         }

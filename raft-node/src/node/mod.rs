@@ -149,6 +149,7 @@ impl<M: Machine> Node<M> {
     /// # Errors
     /// The same as for [`propose`](Node::propose). The reason is [`Reason::Unreadable`] if the
     /// machine does not recognize the header.
+    #[doc(hidden)]
     pub async fn propose_with_header(
         &self,
         header: &[u8],
@@ -173,7 +174,12 @@ impl<M: Machine> Node<M> {
         if self.requests.send(request).await.is_err() {
             return Err(Error::NotDone(self.membership.stop_reason()));
         }
-        let result = result.await;
+        let mut result = result.await;
+        if let Ok(Err(Error::NotDone(Reason::Incompatible { node, why }))) = &mut result
+            && let Some(member) = self.membership.shared.borrow().members.get(node)
+        {
+            *why = format!("{why}. That node is at {}", member.address);
+        }
         let output =
             result.unwrap_or_else(|_| Err(Error::Unknown(self.membership.stop_reason())))?;
         proposal.succeed();
@@ -332,6 +338,7 @@ impl<M: Machine> Node<M> {
     /// Waits until this node is a voter and knows the leader. If this node is new to the cluster,
     /// it has received the log by then. If this node [stays a learner](Builder::stay_learner) or
     /// is [held](crate::Promotion::Manual), the call does not wait for a promotion to voter.
+    /// There is no timeout. The node warns if no member reaches its [address](Builder::advertise).
     ///
     /// # Errors
     /// [`Reason::Stopped`] if the node stops first.
@@ -365,7 +372,8 @@ impl<M: Machine> Node<M> {
     pub async fn lead(&self, id: NodeId) -> Result<(), Error> {
         let voters = self.membership.shared.borrow().conf_state.voters.clone();
         if !voters.contains(&id) {
-            let why = format!("node {id} is not a voter; the voters are {voters:?}");
+            let legend = self.membership.shared.borrow().legend();
+            let why = format!("node {id} is not a voter; the voters are {voters:?} ({legend})");
             return Err(Error::NotDone(Reason::Impossible(why)));
         }
         let _ = self.membership.control.send(Control::Transfer(id)).await;

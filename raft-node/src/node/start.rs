@@ -81,6 +81,7 @@ impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
                 versions: LocalVersions::new(self.versions),
                 claims: claims.clone(),
                 traffic: Traffic::default(),
+                callers: Arc::default(),
             })
         };
         let starting = Starting {
@@ -118,7 +119,13 @@ impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
             let opened = self.open_core((stores, lock), saved, &local).await?;
             if resumed.is_some() {
                 let (comparison, listed) = (self.comparison(&local), self.listed());
-                comparison.before_start(&listed, &contacts, &saved).await?;
+                let Opened {
+                    applying, policy, ..
+                } = &opened.0;
+                let has_grown = applying.members().highest_id > 1 || policy.seats.len() > 1;
+                comparison
+                    .before_start(&listed, &contacts, (&saved, has_grown))
+                    .await?;
             }
             Ok((opened, local))
         };

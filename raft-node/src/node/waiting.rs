@@ -42,7 +42,7 @@ impl<M: Machine, T: Send + 'static> Subscription<M, T> {
             match next {
                 Ok(Some((context, output))) => {
                     // The node has applied these bytes, so they can be decoded.
-                    let command = encoding::decode_command(&context.command, context.is_named);
+                    let command = encoding::decode_command::<M>(&context.command, context.is_named);
                     let command = command.map_err(|_| Error::NotDone(Reason::Unreadable))?;
                     return Ok(Update::Command(context, command, output));
                 }

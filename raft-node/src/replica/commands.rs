@@ -9,7 +9,7 @@ use super::{Encoding, Envelope, Replica};
 use crate::context::{Context, from_micros};
 use crate::digest::DigestRules;
 use crate::machine::Machine;
-use crate::machine::encoding::{self, KEEP_POSITIONS, RUN_THE_WRITER};
+use crate::machine::encoding;
 
 /// Sees each command that is stored by position, with its bytes, before it is applied.
 pub(crate) type Observer<C> = Box<dyn FnMut(&[u8], &C) + Send>;
@@ -49,18 +49,9 @@ impl<M: Machine> Replica<M> {
         let is_decoded = self.decoded.front().is_some_and(|(at, _)| *at == index);
         let command = match is_decoded.then(|| self.decoded.pop_front()).flatten() {
             Some((_, command)) => command,
-            None => encoding::decode_command(&bytes, is_named).map_err(|why| {
-                format!(
-                    "this program, of version {}, cannot read the `{}` at entry {index}, of \
-                     cluster version {version}: {why}. {}",
-                    M::CLUSTER_VERSIONS.end(),
-                    type_name::<M::Command>(),
-                    if is_named {
-                        RUN_THE_WRITER
-                    } else {
-                        KEEP_POSITIONS
-                    }
-                )
+            None => encoding::decode_command::<M>(&bytes, is_named).map_err(|why| {
+                let name = type_name::<M::Command>();
+                format!("this program cannot read the `{name}` at entry {index}: {why}")
             })?,
         };
         match encoding {

@@ -175,7 +175,7 @@ impl Envelope {
     pub(crate) fn command_for<M: Machine>(self) -> Option<Result<M::Command, String>> {
         let (mut command, encoding) = self.into_command()?;
         command.advance(header_length::<M>(&command));
-        Some(decode_command(&command, encoding.is_named()))
+        Some(decode_command::<M>(&command, encoding.is_named()))
     }
 
     /// Returns `None` if the bytes are not a valid envelope.

@@ -26,12 +26,17 @@ pub fn precedes_identity(name: &str) -> bool {
     ) || name.strip_suffix(".log").is_some_and(is_number)
 }
 
-/// Whether only a node with an identity, or an [import](crate::import), writes a file with this name.
+/// Whether only a node with an identity, or an import, writes a file with this name.
 pub fn is_data(name: &str) -> bool {
     matches!(
         name,
-        peers::NAME | peers::INITIAL_NAME | peers::UNFINISHED | "snapshot.tmp" | "receiving.tmp"
+        peers::NAME | peers::INITIAL_NAME | peers::UNFINISHED | "receiving.tmp"
     ) || charter::FILE.has_name(name)
         || token::FILE.has_name(name)
-        || name.ends_with(".snapshot")
+        || is_snapshot(name)
+}
+
+/// Whether a node gives this name to a snapshot, finished or not.
+pub fn is_snapshot(name: &str) -> bool {
+    name == "snapshot.tmp" || super::snapshots::files::parse_name(name).is_some()
 }

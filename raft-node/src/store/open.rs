@@ -67,7 +67,7 @@ impl Stores for Files {
         }
         // An import writes its snapshot first and the identity last. Starting here would silently
         // create an empty node.
-        let is_snapshot = |name: &String| name == "snapshot.tmp" || name.ends_with(".snapshot");
+        let is_snapshot = |name: &String| super::layout::is_snapshot(name);
         let names = directory.names().map_err(StoreError::new)?;
         if stable.load()?.is_none() && names.iter().any(is_snapshot) {
             return Err(StoreError::new(format!(

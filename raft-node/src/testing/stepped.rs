@@ -62,6 +62,10 @@ const START: u64 = 946_684_800;
 /// are small, and less often as they grow. The step that finds a [divergence](crate::divergence)
 /// fails, and names the entries since the last comparison.
 ///
+/// **Set [`IS_ORDERED`](crate::StateMachine::IS_ORDERED) if your state has no `HashSet`.** Without
+/// it, lists that differ only in their order count as equal, so the classic mistake
+/// `queue = map.keys().collect()` on a `HashMap` shows only once something is taken from the queue.
+///
 /// To test a rolling upgrade, name a second program, `New`. All nodes start with `M`, and
 /// [`upgrade`](SteppedCluster::upgrade) switches one of them.
 pub struct SteppedCluster<M: Machine, New: Machine = M> {

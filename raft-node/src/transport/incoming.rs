@@ -229,6 +229,7 @@ impl<H: Host, N: SnapshotStore> Accepting<H, N> {
         if !matches!(answer, HelloAnswer::Welcome { .. }) {
             return Ok(());
         }
+        let _caller = hello.to.map(|_| Arc::clone(&self.local.callers));
         let is_member = hello.cluster.is_some();
         if is_member {
             self.deliver(Arrival::Hello(hello.from, hello.member), 0)

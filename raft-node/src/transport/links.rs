@@ -67,6 +67,8 @@ pub(crate) struct Local {
     pub(crate) versions: LocalVersions,
     pub(crate) claims: Claims,
     pub(crate) traffic: Traffic,
+    /// Each connection that a member has opened to this node holds a clone.
+    pub(crate) callers: Arc<()>,
 }
 
 impl Local {

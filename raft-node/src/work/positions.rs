@@ -12,8 +12,9 @@ use std::{fs, io};
 use bytes::Bytes;
 
 use crate::codec;
+use crate::disk::{Directory, RealDirectory};
 use crate::machine::Machine;
-use crate::machine::encoding::{self, KEEP_POSITIONS};
+use crate::machine::encoding::{self, BE_LENIENT, KEEP_POSITIONS};
 use crate::named::{self, Schema};
 use crate::replica::Observer;
 
@@ -40,17 +41,16 @@ pub(crate) fn schemas<M: Machine>() -> Option<[Schema; 3]> {
 }
 
 /// Why the types `now` would misread what the types `before` have stored by position.
-pub(crate) fn misreads<M: Machine>(now: &[Schema], before: &[Schema]) -> Option<String> {
+pub(crate) fn misreads(now: &[Schema], before: &[Schema]) -> Option<String> {
     let mut pairs = now.iter().zip(before);
     let change = pairs.find_map(|(now, before)| now.misreads(before))?;
-    Some(explain::<M>(&change))
+    Some(explain(&change))
 }
 
-fn explain<M: Machine>(change: &str) -> String {
+fn explain(change: &str) -> String {
     format!(
-        "this program, of version {}, has other types than the one that wrote the data: {change}. \
-         {KEEP_POSITIONS}",
-        M::CLUSTER_VERSIONS.end()
+        "this program has other types than the one that wrote the data: {change}. \
+         {KEEP_POSITIONS}. {BE_LENIENT}"
     )
 }
 
@@ -60,7 +60,10 @@ fn reads_alike<M: Machine>((by_position, by_name): &Example) -> bool {
         let Ok(command) = codec::decode::<M::Command>(by_position) else {
             return Ok(false);
         };
-        Ok(named::is_equal(&expected, &named::encode(&command)?))
+        Ok(named::is_equal(&expected, &named::encode(&command)?)
+            || named::varies(|| {
+                named::content_hash(&codec::decode::<M::Command>(by_position).ok()?)
+            }))
     });
     alike == Ok(true)
 }
@@ -80,12 +83,12 @@ pub(super) fn compare<M: Machine>(
             (_, Ok((VERSION, before, examples))) => (Some(before), examples),
             _ => (None, Vec::new()),
         };
-    if let Some(why) = before.as_ref().and_then(|it| misreads::<M>(&now, it)) {
+    if let Some(why) = before.as_ref().and_then(|it| misreads(&now, it)) {
         return Err(why);
     }
     if !examples.iter().all(reads_alike::<M>) {
         let name = std::any::type_name::<M::Command>();
-        return Err(explain::<M>(&format!("a stored `{name}` would be misread")));
+        return Err(explain(&format!("a stored `{name}` would be misread")));
     }
     if before.as_ref() != Some(&now) {
         record(directory, &now, &examples);
@@ -120,12 +123,7 @@ fn record(directory: &Path, schemas: &[Schema; 3], examples: &[Example]) {
 }
 
 fn write(directory: &Path, schemas: &[Schema; 3], examples: &[Example]) -> io::Result<()> {
-    let mut options = fs::File::options();
-    // The examples are the service's data.
-    #[cfg(unix)]
-    std::os::unix::fs::OpenOptionsExt::mode(&mut options, 0o600);
-    options.write(true).create(true).truncate(true);
-    let mut file = options.open(directory.join(UNFINISHED))?;
+    let mut file = RealDirectory::existing(directory).create(UNFINISHED, 0)?;
     codec::write(&(VERSION, schemas, examples), &mut file)?;
     file.flush().and_then(|()| file.sync_all())?;
     fs::rename(directory.join(UNFINISHED), directory.join(NAME))

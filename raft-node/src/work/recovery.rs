@@ -47,7 +47,7 @@ where
     }
     let (observer, misreads) = match directory.map_or(Ok(None), positions::compare::<M>) {
         Ok(observer) => (observer, None),
-        Err(why) => (None, Some(why)),
+        Err(why) => (None, (!M::IS_LENIENT).then_some(why)),
     };
     // A program that stores its types by name may never meet any data by position.
     if let (Some(why), None) = (&misreads, M::NAMED_SINCE) {

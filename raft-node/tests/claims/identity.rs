@@ -115,19 +115,40 @@ async fn the_address_of_a_removed_member_is_free_for_another_cluster() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_member_gives_way_to_a_majority_of_its_list_but_not_to_one_stray_node() {
+async fn a_member_ignores_listed_strangers_unless_they_have_replaced_half_of_its_members() {
     let site = Site::new();
     let [one, two, three] = site.three().await;
-    let _others = (start(site.at("a")).await, start(site.at("b")).await);
+    let mut others = vec![start(site.at("a")).await, start(site.at("b")).await];
     three.stop().await;
-    let why = refusal(site.node("three").peer("a:1").peer("b:1")).await;
-    assert!(
-        why.contains("a:1 belongs") && why.contains("b:1 belongs"),
-        "{why}"
-    );
-    two.stop().await;
-    let three = start(site.node("three").peer("a:1").peer(one.address())).await;
+    let three = start(site.node("three").peer("a:1").peer("b:1")).await;
     within(PATIENCE, || three.read(|list| list.0.len())).await;
+
+    for node in [&three, &two, &one] {
+        node.stop().await;
+    }
+    let listing = || site.node("three").peer(one.address()).peer(two.address());
+    for (name, former) in [("c", &one), ("d", &two)] {
+        start(listing()).await.stop().await;
+        others.push(start(site.node(name).listen(former.address()).join("a:1")).await);
+    }
+    let why = refusal(listing()).await;
+    assert_eq!(why.matches(" belongs to cluster").count(), 3, "{why}");
+}
+
+#[cfg(unix)]
+#[tokio::test]
+async fn only_the_owner_can_read_new_files() {
+    use std::os::unix::fs::PermissionsExt;
+    let site = Site::new();
+    start(site.at("a")).await.stop().await;
+    let files = site.directory("a").read_dir().unwrap();
+    for path in files
+        .map(|it| it.unwrap().path())
+        .chain([site.directory("a")])
+    {
+        let mode = path.metadata().unwrap().permissions().mode();
+        assert_eq!(mode & 0o77, 0, "{}", path.display());
+    }
 }
 
 #[tokio::test(flavor = "multi_thread")]

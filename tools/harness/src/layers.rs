@@ -4,7 +4,9 @@ use std::fs;
 use std::path::Path;
 
 fn layers(lib: &str) -> Vec<&str> {
-    let rows = lib.lines().filter_map(|row| row.strip_prefix("//! | "));
+    let rows = lib
+        .lines()
+        .filter_map(|row| row.strip_prefix("//! | ").or(row.strip_prefix("// | ")));
     rows.filter_map(|row| row.split('`').nth(1)).collect()
 }
 

@@ -6,6 +6,7 @@ use tokio::time::Instant;
 use super::{GRACE_TICKS, Joiner, Place, Progress, READ_CHARTER, SILENCE, refused};
 use crate::membership::admission::{Findings, Seats, Verdict};
 use crate::membership::charter::is_valid;
+use crate::membership::compare::MAX_UNLISTED;
 use crate::membership::founding::Consent;
 use crate::replica::{Member, is_address};
 use crate::start_error::{StartError, StartErrorKind};
@@ -14,9 +15,6 @@ use crate::transport::{
     Hello, JoinAnswer, JoinRequest, NoConnection, Peer, Question, Reply, Survey, Transport, ask,
     ask_if_supported, survey,
 };
-
-/// The maximum number of addresses that a new node probes because a member has named them.
-const MAX_UNLISTED: usize = 64;
 
 impl<T: Transport> Joiner<T> {
     /// Makes one attempt to enter `cluster`, whose member at the address `first` is running.
@@ -57,7 +55,7 @@ impl<T: Transport> Joiner<T> {
             let why = format!(
                 "the node at {first} already belongs to a cluster, which has a member at this \
                  node's address. If this node has lost its directory, it must join that cluster as \
-                 a new member"
+                 a new member: call `Builder::join` with {first}"
             );
             return Err(StartError::new(StartErrorKind::ClusterExists, why));
         }

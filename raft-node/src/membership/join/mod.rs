@@ -4,16 +4,15 @@ mod existing_cluster;
 mod new_cluster;
 
 use std::collections::BTreeMap;
-use std::io::Write;
 use std::path::PathBuf;
 use std::time::Duration;
 
 use raft_kernel::NodeId;
 use tokio::sync::{mpsc, watch};
 use tokio::time::{Instant, sleep, timeout};
-use tracing::subscriber::NoSubscriber;
 
 use super::admission::{Intent, Seats, save_seats};
+use super::background::print_if_unlogged;
 use super::founding::Consent;
 use crate::disk::RealDirectory;
 use crate::random::random;
@@ -106,10 +105,9 @@ impl Progress {
 
     /// Prints the reasons to wait if they have changed, and if nobody would see a warning.
     fn print_if_unlogged(&mut self) {
-        let is_unlogged = tracing::dispatcher::get_default(tracing::Dispatch::is::<NoSubscriber>);
-        if is_unlogged && self.printed != self.summary() {
+        if self.printed != self.summary() {
             self.printed = self.summary();
-            let _ = writeln!(std::io::stderr(), "raft-node: {}", self.printed);
+            print_if_unlogged(&self.printed);
         }
     }
 

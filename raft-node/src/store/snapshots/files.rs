@@ -36,7 +36,7 @@ fn name(index: Index, id: u64) -> String {
 }
 
 /// Returns the index and the id in the file name of a snapshot.
-fn parse_name(file: &str) -> Option<(Index, u64)> {
+pub(in crate::store) fn parse_name(file: &str) -> Option<(Index, u64)> {
     let (index, id) = file.strip_suffix(SUFFIX)?.split_once('-')?;
     let (index, id) = (index.parse().ok()?, u64::from_str_radix(id, 16).ok()?);
     (name(index, id) == file).then_some((index, id))

@@ -4,7 +4,7 @@
 //! memory.
 
 mod blocks;
-mod files;
+pub(super) mod files;
 mod streams;
 
 use std::io;
