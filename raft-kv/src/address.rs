@@ -1,6 +1,10 @@
-//! The peer address that a member has stored, which no default may replace.
+//! The peer address of a member after its first start.
+//!
+//! The rule: a member keeps its stored address, unless it no longer listens there, and does listen at
+//! one that it was told about. So no outdated or mistyped address can cut it off.
 
 use std::fs;
+use std::net::{SocketAddr, ToSocketAddrs, UdpSocket};
 use std::path::Path;
 
 use raft_kv_server::formats::member_directory;
@@ -13,32 +17,55 @@ use raft_node::address::is_wildcard;
 /// Otherwise it says `advertise`, or has the address that `member update` has given to the member.
 pub(crate) const SOURCE: &str = "address-source.txt";
 
-/// Returns the address to advertise if no option names one, or `None` for the default. `listen` is
-/// the address in `--listen-peer-urls`, and `is_dynamic` stands for `--join` or `--discover`.
-pub(crate) fn stored(data: &Path, listen: Option<&str>, is_dynamic: bool) -> Option<String> {
-    let (address, count) = if let Ok(Some(restored)) = crate::restored::inspect(data) {
-        (restored.address, restored.count)
-    } else {
-        let (own, peers) = stored_members(data).ok()?;
-        (peers.get(&own.node)?.clone(), peers.len())
-    };
-    let Some(listen) = listen else {
-        return Some(address);
-    };
+/// The member's stored address, and the number of members.
+pub(crate) fn stored(data: &Path) -> Option<(String, usize)> {
+    if let Ok(Some(restored)) = crate::restored::inspect(data) {
+        return Some((restored.address, restored.count));
+    }
+    let (own, peers) = stored_members(data).ok()?;
+    Some((peers.get(&own.node)?.clone(), peers.len()))
+}
+
+/// Returns the address to advertise, or `None` to choose it as at a first start. `listed` is the
+/// member's own in `--initial-cluster`, and `is_dynamic` stands for `--join` or `--discover`.
+pub(crate) fn choose(
+    data: &Path,
+    listen: &[String],
+    listed: Option<&str>,
+    is_dynamic: bool,
+) -> Option<String> {
+    let (address, count) = stored(data)?;
+    let first = listen.first().map(String::as_str);
     // Such an address was a default itself, and no other member depends on it.
     let is_default =
         count == 1 && (address.starts_with("127.0.0.1:") || address == "localhost:2380");
-    let source = fs::read_to_string(member_directory(data).join(SOURCE));
-    let source = source.as_deref().map(str::trim);
-    if let Ok(updated) = source
-        && port(updated) == port(listen)
-    {
-        return Some(updated.to_owned());
-    }
-    let follows = source.map_or(is_dynamic, |source| source == "listen");
+    let is_replaced = first.is_some() && !listen.contains(&address) || listed.is_some();
+    let first = first.filter(|it| !is_wildcard(it));
     // With port 0, the node itself tries the stored address first.
-    let moves = (follows || listen.ends_with(":0")) && !is_wildcard(listen);
-    (!is_default && !moves).then_some(address)
+    if is_default && is_replaced || first.and_then(port) == Some("0") {
+        return None;
+    }
+    let source = fs::read_to_string(member_directory(data).join(SOURCE));
+    let remembered = match source.as_deref().map(str::trim) {
+        Ok("listen") => first,
+        Ok(source) => port(source).and(Some(source)),
+        Err(_) => first.filter(|_| is_dynamic),
+    };
+    let mut others = listed.into_iter().chain(remembered);
+    let moved =
+        others.find(|it| *it != address && leads_to(it, listen) && !leads_to(&address, listen));
+    Some(moved.map_or(address, String::from))
+}
+
+/// Whether `address` belongs to this machine, and is covered by `listen` unless that is empty.
+pub(crate) fn leads_to(address: &str, listen: &[String]) -> bool {
+    let resolve = |it: &str| it.to_socket_addrs().into_iter().flatten();
+    resolve(address).any(|to| {
+        let covers =
+            |at: SocketAddr| at == to || at.ip().is_unspecified() && at.port() == to.port();
+        let is_covered = listen.is_empty() || listen.iter().flat_map(|it| resolve(it)).any(covers);
+        is_covered && UdpSocket::bind((to.ip(), 0)).is_ok()
+    })
 }
 
 pub(crate) fn port(address: &str) -> Option<&str> {

@@ -14,7 +14,6 @@
 use std::fs::{self, File};
 use std::io;
 use std::path::{Path, PathBuf};
-use std::time::Duration;
 
 use raft_kv_server::formats::MEMBER_DIRECTORY_SINCE_VERSION;
 use raft_kv_server::member::Member;
@@ -55,10 +54,14 @@ pub(crate) fn plan_move(data: &Path, member: &Member) -> bool {
             && create_private(&UPGRADE.stage(data, "in")).is_ok()
 }
 
-/// Calls [`plan_move`] until it succeeds, so that the files also move if the member is killed.
+/// Calls [`plan_move`] once the version allows, so that the files also move if the member is killed.
 pub(crate) async fn await_move(data: &Path, member: &Member) -> std::convert::Infallible {
-    while !plan_move(data, member) {
-        tokio::time::sleep(Duration::from_millis(100)).await;
+    if !plan_move(data, member) {
+        let own = member.clone();
+        let has_risen =
+            move |_: &_| (own.cluster_version() >= MEMBER_DIRECTORY_SINCE_VERSION).then_some(());
+        let _ = member.node().wait_for(has_risen).await;
+        plan_move(data, member);
     }
     if data.join(IDENTITY).exists() && UPGRADE.stage(data, "in").exists() {
         tracing::info!("the next restart moves the files into the subdirectory `member`");
@@ -82,6 +85,14 @@ impl Exchange {
         let (work, member) = (self.stage(data, "tmp"), data.join("member"));
         if member.is_symlink() {
             return Err(cannot_replace());
+        }
+        for stage in ["tmp", "new"].map(|it| self.stage(data, it)) {
+            if stage.exists() && !is_stage(&stage) {
+                return Err(io::Error::other(format!(
+                    "{} is in the way",
+                    stage.display()
+                )));
+            }
         }
         remove_if_there(&work)?;
         let [new, scratch, old] = ["new", "scratch", "old"].map(|name| work.join(name));
@@ -113,22 +124,22 @@ impl Exchange {
     /// Takes the remaining steps. This can be repeated after a crash.
     fn finish(&self, data: &Path) -> io::Result<()> {
         let [work, new, old, moving] = ["tmp", "new", "out", "in"].map(|it| self.stage(data, it));
-        if new.is_dir() && (old.is_dir() || data.join(IDENTITY).exists()) {
+        if is_stage(&new) && (is_stage(&old) || data.join(IDENTITY).exists()) {
             collect(data, &old)?;
         }
-        if old.is_dir() {
+        if is_stage(&old) {
             self.set_aside(data, &old)?;
         }
         let member = data.join("member");
-        if moving.is_dir() {
+        if is_stage(&moving) {
             // An installer may have created an empty one.
             let _ = fs::remove_dir(&member);
         }
         if member.symlink_metadata().is_ok() {
             remove_if_there(&new)?;
-        } else if new.is_dir() {
+        } else if is_stage(&new) {
             rename(&new, &member)?;
-        } else if moving.is_dir() {
+        } else if is_stage(&moving) {
             collect(data, &moving)?;
             rename(&moving, &member)?;
             tracing::info!("moved the member's files to {}", member.display());
@@ -205,8 +216,30 @@ fn rename(from: &Path, to: &Path) -> io::Result<()> {
     parents.try_for_each(sync)
 }
 
+/// Whether an exchange has left this directory. The operator may have chosen the same name.
+fn is_stage(directory: &Path) -> bool {
+    let is_ours = |name: &str| {
+        [
+            "new",
+            "scratch",
+            "old",
+            "snap",
+            "store.redb",
+            IDENTITY,
+            crate::force::MARKER,
+        ]
+        .contains(&name)
+            || layout::is_data(name)
+            || layout::precedes_identity(name)
+    };
+    directory.read_dir().is_ok_and(|files| {
+        let mut files = files.flatten().peekable();
+        files.peek().is_none() || files.any(|it| is_ours(&it.file_name().to_string_lossy()))
+    })
+}
+
 fn remove_if_there(directory: &Path) -> io::Result<()> {
-    if directory.is_dir() {
+    if is_stage(directory) {
         fs::remove_dir_all(directory)?;
     }
     Ok(())

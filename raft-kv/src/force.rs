@@ -12,7 +12,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use raft_kv_server::formats::member_directory;
-use raft_kv_server::server::{Settings, stored_members};
+use raft_kv_server::server::{Settings, has_member, stored_members};
 use raft_node::store::layout;
 use raft_node::transport::bind_tcp;
 
@@ -62,7 +62,7 @@ pub(crate) fn prepare(settings: &Settings, is_forced: bool) -> Result<Vec<String
         let peers = fs::read_to_string(marker).map_err(failed)?;
         return Ok(peers.lines().map(String::from).collect());
     }
-    if !layout::has_joined(directory) {
+    if !has_member(data) {
         tracing::warn!("ignoring --force-new-cluster: the directory has no member yet");
         return Ok(Vec::new());
     }

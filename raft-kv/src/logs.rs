@@ -112,14 +112,16 @@ pub(crate) async fn report_readiness(member: Member) {
         tokio::time::sleep(Duration::from_millis(100)).await;
     }
     tracing::info!("ready to serve client requests");
-    while let Some(status) = member.node().status().await {
-        if let Some(peer) = status.reachable.iter().find(|id| **id != member.id()) {
-            return tracing::info!(
-                peer,
-                "established TCP streaming connection with remote peer"
-            );
-        }
-        tokio::time::sleep(Duration::from_secs(1)).await;
+    let status = member.node().status().await;
+    if let Some(peer) = status
+        .iter()
+        .flat_map(|it| &it.reachable)
+        .find(|id| **id != member.id())
+    {
+        tracing::info!(
+            peer,
+            "established TCP streaming connection with remote peer"
+        );
     }
 }
 

@@ -29,6 +29,8 @@ pub struct Plan {
     pub(crate) tls: TlsOptions,
     pub(crate) peers: PeerAddresses,
     pub(crate) force_new_cluster: bool,
+    /// Whether [`exchange::finish`] has succeeded already.
+    pub(crate) is_in_place: bool,
     /// The cluster's version does not rise above this one.
     pub(crate) max_cluster_version: u32,
     /// The options for gossip and repair, if they are enabled.
@@ -53,6 +55,7 @@ impl Plan {
             tls: TlsOptions::default(),
             peers: PeerAddresses::default(),
             force_new_cluster: false,
+            is_in_place: false,
             max_cluster_version: u32::MAX,
             gossip: None,
         }
@@ -106,6 +109,7 @@ pub enum RunError {
 /// and its client URLs.
 pub async fn run(plan: Plan, on_start: impl FnOnce(&Server, &str)) -> Result<Ending, RunError> {
     let data = plan.settings.directory.clone();
+    let may_move = plan.serve.uses_member_directory;
     let mut signal = std::pin::pin!(system::signal());
     let (server, gossip, settings) = tokio::select! {
         // Poll this first, so that the program listens for signals before it says that it is ready.
@@ -129,7 +133,7 @@ pub async fn run(plan: Plan, on_start: impl FnOnce(&Server, &str)) -> Result<End
 
     let ending = tokio::select! {
         () = signal => Ok(Ending::Signal),
-        never = exchange::await_move(&data, server.member()) => match never {},
+        never = exchange::await_move(&data, server.member()), if may_move => match never {},
         why = server.stopped_because() => if server.is_removed() {
             Ok(Ending::Removed(why))
         } else {
@@ -154,7 +158,9 @@ pub async fn run(plan: Plan, on_start: impl FnOnce(&Server, &str)) -> Result<End
 /// Returns the server, its gossip, and the settings with which it has started.
 async fn start(plan: Plan) -> Result<(Server, Option<Gossip>, Settings), RunError> {
     let (directory, mut serve) = (plan.settings.directory.clone(), plan.serve);
-    exchange::finish(&directory).map_err(|error| RunError::Move(directory.clone(), error))?;
+    if !plan.is_in_place {
+        exchange::finish(&directory).map_err(|error| RunError::Move(directory.clone(), error))?;
+    }
     // This comes early, because nothing may be written to a directory on which etcd has run.
     let restore = restored::inspect(&directory).map_err(StartError::from)?;
     let certificates = Certificates::load(&plan.tls, &plan.settings, &plan.peers)?;

@@ -12,16 +12,9 @@ const RESERVED: u64 = 768;
 
 /// Creates a directory. On Unix, only its owner can enter it. An existing directory stays as it is.
 pub(crate) fn create_private(directory: &Path) -> io::Result<()> {
-    if directory.exists() {
-        return Ok(());
+    if !directory.exists() {
+        RealDirectory::open(directory)?;
     }
-    // Unlike `create_dir_all`, this also makes the new directories durable.
-    RealDirectory::open(directory)?;
-    #[cfg(unix)]
-    std::fs::set_permissions(
-        directory,
-        std::os::unix::fs::PermissionsExt::from_mode(0o700),
-    )?;
     Ok(())
 }
 

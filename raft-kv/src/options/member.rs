@@ -9,11 +9,11 @@ use clap::ValueEnum;
 use raft_kv_server::formats::member_directory;
 use raft_kv_server::server::{Settings, has_etcd_data, has_member};
 use raft_node::address::is_wildcard;
-use raft_node::store::layout::TOKEN;
+use raft_node::store::layout::{IDENTITY, TOKEN};
 
 use super::values::{Endpoint, Retention, Url, by_kind, named_url, with_both_schemes};
 use super::{OptionsError, TlsOptions};
-use crate::address::port;
+use crate::address::{self, port};
 use crate::tls::{PeerAddresses, Port};
 
 /// The default interval of the leader's heartbeats, in milliseconds.
@@ -63,7 +63,7 @@ pub struct MemberOptions {
     initial_advertise_peer_urls: Vec<Url>,
 
     /// The names and peer URLs of all initial members. Any majority of them creates the cluster, and
-    /// the others join it. After that, a member checks that the listed peers are in its own cluster
+    /// the others join it. After that, the list may be out of date
     #[arg(long, value_name = "NAME=URL,…", env = "ETCD_INITIAL_CLUSTER", value_delimiter = ',', value_parser = named_url)]
     initial_cluster: Vec<(String, Url)>,
 
@@ -124,6 +124,8 @@ pub(super) struct Addresses {
     pub(super) peers: PeerAddresses,
     /// Whether the advertised peer URL begins with `https`.
     pub(super) has_peer_tls: bool,
+    /// Whether the files with the stored addresses have been put in place.
+    pub(super) is_in_place: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
@@ -159,7 +161,9 @@ impl MemberOptions {
     pub(super) fn token(&self, data: &Path) -> Option<String> {
         let has_default = self.initial_cluster_state == ClusterState::New
             && !self.initial_cluster.is_empty()
-            && !member_directory(data).join(TOKEN).exists();
+            && ![IDENTITY, TOKEN]
+                .iter()
+                .all(|it| member_directory(data).join(it).exists());
         let token = self.initial_cluster_token.clone();
         token.or_else(|| has_default.then(|| "etcd-cluster".to_owned()))
     }
@@ -190,8 +194,8 @@ impl MemberOptions {
         let directory = self.data_dir.clone();
         let mut settings =
             Settings::new(directory.unwrap_or_else(|| format!("{name}.etcd").into()));
-        // The defaults depend on what is stored. The start repeats this step, and reports its error.
-        let _ = crate::exchange::finish(&settings.directory);
+        // The defaults depend on what is stored. If this fails, the start repeats it and says why.
+        let is_in_place = crate::exchange::finish(&settings.directory).is_ok();
         let mut endpoints = self.listen_client_urls.clone();
         if endpoints.is_empty() {
             endpoints.push(Endpoint::Tcp(Url {
@@ -228,6 +232,7 @@ impl MemberOptions {
             client_sockets,
             peers,
             has_peer_tls,
+            is_in_place,
         };
         Ok((settings, addresses))
     }
@@ -242,7 +247,12 @@ impl MemberOptions {
         let port = super::peer_port(settings);
         let own = self.listen_peer_urls.iter();
         let own = own.chain(&self.initial_advertise_peer_urls);
-        let urls = own.chain(self.initial_cluster.iter().map(|(_, url)| url));
+        let is_new = !has_data(&settings.directory);
+        let listed = self.initial_cluster.iter().map(|(_, url)| url);
+        let listens_at =
+            |url: &Url| self.listen_peer_urls.is_empty() && url.address == settings.peers;
+        let urls =
+            own.chain(listed.filter(|url| is_new || url.is_https != Some(true) || listens_at(url)));
         urls.clone()
             .try_for_each(|url| tls.check_peer_scheme(url))?;
         if let Some(address) = with_both_schemes(&self.listen_peer_urls).pop() {
@@ -295,7 +305,7 @@ impl MemberOptions {
         if !self.initial_cluster.is_empty() {
             match self.place_in_cluster(&advertised, settings) {
                 Ok(listed) => own = Some(listed),
-                // The list may be out of date. Its members must still be in this one's cluster.
+                // The list may be out of date, but can still show that the directory is wrong.
                 Err(why) if has_data(&settings.directory) => {
                     tracing::warn!("{why}. That matters only at the first start");
                     let listed = self.initial_cluster.iter();
@@ -304,6 +314,8 @@ impl MemberOptions {
                 Err(why) => return Err(why),
             }
         }
+        let stored = address::stored(&settings.directory).map(|(address, _)| address);
+        own = stored.clone().filter(|it| advertised.contains(it)).or(own);
         if let (Some(own), [_, _, ..]) = (&own, &advertised[..]) {
             tracing::warn!("other members use only {own} of --initial-advertise-peer-urls");
         }
@@ -317,13 +329,29 @@ impl MemberOptions {
         listen.sort_by_key(|address| is_local(address));
         let is_dynamic = joins || self.discovers;
         let first = listen.first().map(String::as_str);
-        if own.as_deref().is_none_or(is_wildcard) && (first.is_some() || !is_numbered) {
+        if advertised.iter().all(|it| is_wildcard(it)) && (first.is_some() || !is_numbered) {
             let is_alone = !is_dynamic && settings.join.is_empty();
             let wildcard = own.as_deref().or(first);
             let wildcard =
                 wildcard.filter(|it| self.allows_wildcard && is_alone && is_wildcard(it));
-            let stored = crate::address::stored(&settings.directory, first, is_dynamic);
-            own = stored.or_else(|| wildcard.map(loopback)).or(own);
+            let listed = own.as_deref().filter(|it| !is_wildcard(it));
+            let chosen = address::choose(&settings.directory, &listen, listed, is_dynamic);
+            if let Some((chosen, listed)) = chosen.as_ref().zip(listed).filter(|(a, b)| a != b) {
+                tracing::warn!(
+                    "advertising {chosen}, although --initial-cluster says {listed}. To change \
+                     that, pass --initial-advertise-peer-urls"
+                );
+            }
+            own = chosen.or_else(|| wildcard.map(loopback)).or(own);
+        }
+        if let Some(own) = own.as_ref().filter(|_| listen.is_empty() && own == stored)
+            && !address::leads_to(own, &[])
+        {
+            let default = settings.peers.clone();
+            tracing::warn!(
+                "{own} is not an address of this machine, so the member listens at {default}"
+            );
+            listen.push(default);
         }
         // The first address decides whether the member may send plain text, so it must be the one
         // behind the advertised URL, even if that has a host name.

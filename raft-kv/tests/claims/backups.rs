@@ -321,3 +321,16 @@ async fn a_restore_that_runs_out_of_space_leaves_nothing_and_can_be_repeated() {
     let new = sandbox.member("new", "--data-dir disk/new").await;
     assert_eq!(new.all_at(0).await.map(|all| all.count).ok(), Some(3));
 }
+
+#[tokio::test]
+async fn a_member_without_a_majority_sends_a_backup() {
+    let sandbox = Sandbox::new();
+    let mut members = sandbox.listed("");
+    crate::support::start_all(&mut members).await;
+    members[0].put("key", "value").await;
+    members[1..].iter_mut().for_each(Member::kill);
+    std::fs::write(sandbox.path("backup"), snapshot(&members[0]).await).unwrap();
+    let report = sandbox.run("verify backup").unwrap();
+    assert!(report.contains("1 key"), "{report}");
+    members[0].logged("its backup may be behind").await;
+}

@@ -21,7 +21,7 @@ pub(crate) fn names(directory: &Path) -> Vec<String> {
     names
 }
 
-fn shell(sandbox: &Sandbox, script: &str) {
+pub(crate) fn shell(sandbox: &Sandbox, script: &str) {
     let mut shell = Command::new("sh");
     output(shell.args(["-ec", script]).current_dir(sandbox.path(""))).unwrap();
 }
@@ -62,6 +62,51 @@ async fn the_data_goes_and_comes_back_with_member() {
         member.start().await;
         assert_eq!(keys(&member).await, expected, "{script}");
     }
+}
+
+#[tokio::test]
+async fn a_half_wiped_member_is_refused_with_the_remedy() {
+    for wipe in ["-r snap wal", "-r snap/* wal/*", "snap/db", "[!s]*"] {
+        let sandbox = Sandbox::new();
+        let mut member = sandbox.plain("a", "");
+        member.start().await;
+        member.put("key", "value").await;
+        member.kill();
+        shell(&sandbox, &format!("cd a.etcd/member; rm -f {wipe}"));
+        for option in ["", "--force-new-cluster"] {
+            member.add_options(option);
+            member.spawn();
+            assert!(!serves(&mut member).await, "{wipe} {option}");
+        }
+        member.logged("all of `member`").await;
+        shell(&sandbox, "rm -r a.etcd/member");
+        member.start().await;
+        assert_eq!(keys(&member).await, 0);
+    }
+}
+
+#[tokio::test]
+async fn the_files_of_the_operator_are_neither_taken_for_data_nor_moved() {
+    let sandbox = Sandbox::new();
+    let mut member = flat(&sandbox).await;
+    let files = ".snapshot/a nightly.snapshot store.db restore.tmp/a upgrade.new/a restore.out/a";
+    shell(
+        &sandbox,
+        &format!("cd a.etcd; mkdir -p $(dirname {files}); touch {files}"),
+    );
+    member.start().await;
+    member.logged("the next restart moves").await;
+    member.stop().await;
+    shell(
+        &sandbox,
+        "cd a.etcd; rm -r member; echo mine | tee peers.txt cluster-token",
+    );
+    member.start().await;
+    assert_eq!(keys(&member).await, 0);
+    shell(
+        &sandbox,
+        &format!("cd a.etcd; ls {files}; grep mine peers.txt"),
+    );
 }
 
 #[tokio::test]
@@ -232,8 +277,9 @@ async fn a_forced_cluster_survives_an_interruption_at_any_step() {
 }
 
 #[tokio::test]
-async fn the_previous_release_refuses_member_until_its_files_are_moved_out() {
-    let Some(old) = harness::needs::variable("PREVIOUS_RELEASE") else {
+#[ignore = "needs a second release; run it with --ignored"]
+async fn the_oldest_release_refuses_member_until_its_files_are_moved_out() {
+    let Some(old) = harness::needs::variable("OLDEST_RELEASE") else {
         return;
     };
     let sandbox = Sandbox::new();
@@ -241,7 +287,9 @@ async fn the_previous_release_refuses_member_until_its_files_are_moved_out() {
     source.put("key", "value").await;
     fs::write(sandbox.path("backup"), snapshot(&source).await).unwrap();
     sandbox.run("restore backup --data-dir a.etcd").unwrap();
-    let mut member = sandbox.plain("a", HOLD);
+    let mut member = sandbox.plain("a", "");
+    // Unlike the flag, the variable is ignored by a program that does not know it.
+    member.environment = vec![("RAFT_KV_MAX_CLUSTER_VERSION".into(), "1".into())];
     member.start().await;
     member.stop().await;
 

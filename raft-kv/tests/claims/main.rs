@@ -18,6 +18,7 @@ mod monitoring;
 mod peer_urls;
 mod permissions;
 mod reference;
+mod restarts;
 mod snapshots;
 mod space;
 mod starting;

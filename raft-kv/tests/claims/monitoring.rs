@@ -176,3 +176,17 @@ async fn a_store_without_keys_has_a_hash_and_counts_its_reads_and_leases() {
         .await;
     }
 }
+
+#[cfg(target_os = "linux")]
+#[tokio::test]
+async fn the_start_time_is_that_of_the_process() {
+    let now = || std::time::UNIX_EPOCH.elapsed().unwrap().as_secs_f64();
+    let (sandbox, before) = (Sandbox::new(), now());
+    let member = sandbox.member("a", "").await;
+    let start = member.metric("process_start_time_seconds").await.unwrap();
+    // Linux gives the time of its boot in whole seconds.
+    assert!(
+        (before - 2.0..now()).contains(&start),
+        "{start}, after {before}"
+    );
+}

@@ -13,7 +13,7 @@ const CERTIFICATE: &str = "--peer-cert-file certs/localhost/tls.crt \
     --peer-key-file certs/localhost/tls.key --peer-trusted-ca-file certs/ca.crt";
 
 /// Waits until `member` lists `url`, and returns the id that has it.
-async fn listed(member: &Member, url: &str) -> u64 {
+pub(crate) async fn listed(member: &Member, url: &str) -> u64 {
     until(url, async || {
         let request = pb::MemberListRequest { linearizable: true };
         let list = ClusterClient::new(member.channel())
@@ -25,7 +25,7 @@ async fn listed(member: &Member, url: &str) -> u64 {
     .await
 }
 
-async fn update(member: &Member, id: u64, url: &str) -> tonic::Result<()> {
+pub(crate) async fn update(member: &Member, id: u64, url: &str) -> tonic::Result<()> {
     let peer_ur_ls = vec![url.to_owned()];
     let request = pb::MemberUpdateRequest { id, peer_ur_ls };
     ClusterClient::new(member.channel())
@@ -34,7 +34,7 @@ async fn update(member: &Member, id: u64, url: &str) -> tonic::Result<()> {
         .map(drop)
 }
 
-async fn all_work(members: &[Member]) {
+pub(crate) async fn all_work(members: &[Member]) {
     for member in members {
         member.tolerates(1.0).await;
         let mut client = KvClient::new(member.channel());
@@ -42,7 +42,7 @@ async fn all_work(members: &[Member]) {
     }
 }
 
-async fn restart_at(member: &mut Member, urls: &str) {
+pub(crate) async fn restart_at(member: &mut Member, urls: &str) {
     member.stop().await;
     let mut words: Vec<_> = member.options.split_whitespace().collect();
     let flag = words.iter().position(|word| *word == "--listen-peer-urls");
@@ -123,7 +123,7 @@ async fn an_updated_member_is_reached_before_and_after_it_moves() {
     })
     .await;
     assert_eq!(listed(&members[1], &new).await, id);
-    // Each time, `--initial-cluster` makes the member announce its old address.
+    members[2].add_options(&format!("--initial-advertise-peer-urls {old}"));
     for url in [&old, &new] {
         restart_at(&mut members[2], url).await;
         all_work(&members).await;
@@ -131,7 +131,9 @@ async fn an_updated_member_is_reached_before_and_after_it_moves() {
         assert_eq!(listed(&members[2], &new).await, id);
     }
     let third = format!("http://{}", spare.client);
-    members[2].add_options(&format!("--initial-advertise-peer-urls {third}"));
+    members[2].options = members[2]
+        .options
+        .replace(&format!("urls {old}"), &format!("urls {third}"));
     restart_at(&mut members[2], &third).await;
     assert_eq!(listed(&members[0], &third).await, id);
 }

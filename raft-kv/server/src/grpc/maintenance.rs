@@ -204,7 +204,17 @@ impl Maintenance for MaintenanceService {
     ) -> Result<Response<Self::SnapshotStream>, Status> {
         let member = self.member.for_request(&request);
         let slot = watchdog::admit(&member.watchdog().backups, "backups").await?;
-        let source = member.node().read(|state| {
+        // A backup matters most when the majority is lost. Without a leader, wait only for an election.
+        let limit = match *member.leader().borrow() {
+            Some(_) => member.config().request_timeout(),
+            None => member.config().election_timeout.saturating_mul(3),
+        };
+        if tokio::time::timeout(limit, member.node().catch_up()).await != Ok(Ok(())) {
+            tracing::warn!(
+                "this member cannot catch up with a majority, so its backup may be behind"
+            );
+        }
+        let source = member.node().read_stale(|state| {
             let revision = state.reader().view()?.revision();
             let locked_out = backup::users_locked_out_of_etcd(state);
             io::Result::Ok((backup::Source::of(state)?, revision, locked_out))

@@ -156,6 +156,8 @@ catalog! {
         "The number of open files and connections."
     MAX_OPEN_FILES: gauge process_max_fds
         "The limit on open files and connections."
+    START_TIME: gauge process_start_time_seconds
+        "When this process started, in Unix time."
     PROCESSOR_TIME: counter process_cpu_seconds_total
         "The processor time that this process has used."
 }

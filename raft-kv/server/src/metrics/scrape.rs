@@ -96,13 +96,18 @@ impl Scrape {
         }
     }
 
-    /// Adds the processor time and the limit on open files, if the operating system is Linux.
+    /// On Linux, adds the processor time, the start time and the limit on open files.
     pub(crate) fn add_process(&mut self) {
         let read = |name| std::fs::read_to_string(name).unwrap_or_default();
-        if let Some(seconds) = processor_seconds(&read("/proc/self/stat")) {
-            self.add_float(catalog::PROCESSOR_TIME, &[], seconds);
+        let stat = read("/proc/self/stat");
+        if let Some((user, system)) = seconds(&stat, 14).zip(seconds(&stat, 15)) {
+            self.add_float(catalog::PROCESSOR_TIME, &[], user + system);
         }
-        if let Some(limit) = max_open_files(&read("/proc/self/limits")) {
+        let boot = number_after::<f64>("btime", &read("/proc/stat"));
+        if let Some((boot, since)) = boot.zip(seconds(&stat, 22)) {
+            self.add_float(catalog::START_TIME, &[], boot + since);
+        }
+        if let Some(limit) = number_after::<u64>("Max open files", &read("/proc/self/limits")) {
             self.set(catalog::MAX_OPEN_FILES, limit);
         }
     }
@@ -127,15 +132,15 @@ impl Scrape {
     }
 }
 
-/// Adds up the fields `utime` and `stime`, which count hundredths of a second. The program's name
-/// before them is in parentheses, and may contain anything.
-fn processor_seconds(stat: &str) -> Option<f64> {
-    let times = stat.rsplit_once(')')?.1.split_whitespace().skip(11).take(2);
-    times.map(|it| Some(it.parse::<f64>().ok()? / 100.0)).sum()
+/// A field that counts hundredths of a second, by its number in `proc_pid_stat(5)`. Field 2, the
+/// program's name, is in parentheses, and may contain anything.
+fn seconds(stat: &str, field: usize) -> Option<f64> {
+    let ticks = stat.rsplit_once(')')?.1.split_whitespace().nth(field - 3)?;
+    Some(ticks.parse::<f64>().ok()? / 100.0)
 }
 
-fn max_open_files(limits: &str) -> Option<u64> {
-    let (_, rest) = limits.split_once("Max open files")?;
+fn number_after<T: std::str::FromStr>(label: &str, text: &str) -> Option<T> {
+    let (_, rest) = text.split_once(label)?;
     rest.split_whitespace().next()?.parse().ok()
 }
 

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::io;
 use std::path::{Path, PathBuf};
 
-use raft_node::disk::RealDirectory;
+use raft_node::disk::{Directory, RealDirectory};
 use raft_node::store::layout::{self, IDENTITY};
 use raft_node::store::{Identity, PeerFile, PeerStore, StableFile};
 
@@ -46,9 +46,10 @@ pub enum DirectoryError {
     Unrelated(PathBuf, String),
     /// It has a database in `member/snap`, but no log.
     #[error(
-        "{0} contains member/snap, but no log. If `etcdutl snapshot restore` was interrupted or \
-         had --wal-dir, which is not supported, delete `member` and restore again. Otherwise, \
-         convert member/snap/db with `raft-kv restore --skip-hash-check --data-dir NEW`"
+        "{0} contains member/snap, but no log. To start empty, delete all of `member`. If \
+         `etcdutl snapshot restore` was interrupted or had --wal-dir, which is not supported, do \
+         that and restore again. To keep the data, convert member/snap/db with `raft-kv restore \
+         --skip-hash-check --data-dir NEW`"
     )]
     NoLog(PathBuf),
     /// It has the files of a member, and this subdirectory with other data.
@@ -57,18 +58,26 @@ pub enum DirectoryError {
          keep the member, move {1} away. To use the restored data, move the rest away"
     )]
     TwoMembers(PathBuf, &'static str),
+    /// Its member has run, but the store is gone.
+    #[error(
+        "{0} has lost member/snap/db, but still contains the member's log and vote, which are \
+         directly in `member`. To start empty, or to get the data from the other members, delete or \
+         rename all of `member`"
+    )]
+    NoStore(PathBuf),
 }
 
 /// Whether the member in the data directory already belongs to a cluster.
 pub fn has_member(directory: &Path) -> bool {
-    layout::has_joined(&member_directory(directory))
+    let own = member_directory(directory);
+    own.join(IDENTITY).exists() && layout::has_joined(&own)
 }
 
 /// Whether etcd or `etcdutl` has written the subdirectory `member`. Ours has no `wal`, and gets
 /// `snap` only after its identity.
 ///
 /// # Errors
-/// Fails if there is data of two members, or a database without a log.
+/// Fails if there is data of two members, a database without a log, or a log without a database.
 pub fn has_etcd_data(data: &Path) -> Result<bool, DirectoryError> {
     let has = |name: &str| data.join(name).exists();
     let is_ours = has("member/vote") || layout::has_joined(&data.join("member"));
@@ -76,11 +85,29 @@ pub fn has_etcd_data(data: &Path) -> Result<bool, DirectoryError> {
     if (has(IDENTITY) || has("upgrade.in/vote")) && (is_ours || has("member/snap")) {
         return Err(DirectoryError::TwoMembers(data.to_owned(), "member"));
     }
+    if !has("member/snap/db") && !has("member/store.redb") && has_run(&data.join("member")) {
+        return Err(DirectoryError::NoStore(data.to_owned()));
+    }
     match (is_ours, has("member/wal")) {
         (true, true) => Err(DirectoryError::TwoMembers(data.to_owned(), "member/wal")),
         (false, false) if has("member/snap") => Err(DirectoryError::NoLog(data.to_owned())),
         (_, has_log) => Ok(has_log),
     }
+}
+
+/// Whether the member with these files has opened its store. A new one has no term before that. A
+/// restored one still has its snapshot, and no reserve yet.
+fn has_run(member: &Path) -> bool {
+    let files = member
+        .canonicalize()
+        .and_then(|it| RealDirectory::open(&it));
+    files.is_ok_and(|files| {
+        let has_snapshot = files
+            .names()
+            .is_ok_and(|all| all.iter().any(|it| layout::is_snapshot(it)));
+        matches!(StableFile::inspect(&files), Ok(Some(saved)) if saved.term > 0)
+            && (!has_snapshot || member.join("reserve").exists())
+    })
 }
 
 /// The identity of the member in the data directory, and the peer addresses of all members by id.
@@ -104,21 +131,27 @@ pub(super) fn choose(data: &Path, options: &ServeOptions) -> Result<PathBuf, Dir
     if own.join(IDENTITY).exists() {
         return Ok(own);
     }
-    check_new(&own, options)?;
-    check_new(data, options)?;
+    let is_nested = options.uses_member_directory;
+    let own = if is_nested { data.join("member") } else { own };
+    check_new(&own, layout::is_data, options)?;
+    // Beside `member`, a name such as `peers.txt` is the operator's.
+    check_new(data, layout::is_snapshot, options)?;
     // Only the node can tell whether a log without an identity is empty.
     let mut files = data.read_dir().into_iter().flatten().flatten();
     let is_log = |name: &str| name.starts_with('0') && layout::precedes_identity(name);
     if files.any(|file| is_log(&file.file_name().to_string_lossy())) {
         return Ok(data.to_owned());
     }
-    let is_nested = options.uses_member_directory;
-    Ok(if is_nested { data.join("member") } else { own })
+    Ok(own)
 }
 
 /// Refuses data without an identity, and another data directory in a subdirectory. Accepts whatever
 /// an interrupted first start may have left. Other files depend on the `options`.
-fn check_new(directory: &Path, options: &ServeOptions) -> Result<(), DirectoryError> {
+fn check_new(
+    directory: &Path,
+    is_data: fn(&str) -> bool,
+    options: &ServeOptions,
+) -> Result<(), DirectoryError> {
     let place = directory.to_owned();
     let entries = match std::fs::read_dir(directory) {
         Ok(entries) => entries,
@@ -130,7 +163,7 @@ fn check_new(directory: &Path, options: &ServeOptions) -> Result<(), DirectoryEr
     names.retain(|name| !HARMLESS.contains(&&**name) && !layout::precedes_identity(name));
     names.retain(|name| name != "member");
     names.sort_unstable();
-    let is_data = |name: &&String| layout::is_data(name) || name.starts_with("store.");
+    let is_data = |name: &&String| is_data(name) || *name == "store.redb";
     let is_refused = |name: &&String| {
         let has = |file| directory.join(name).join(file).exists();
         // With `snap`, it is a `member` that the operator has renamed.
