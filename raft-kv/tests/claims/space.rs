@@ -143,6 +143,8 @@ async fn the_quota_stops_puts_until_the_store_is_shrunk() {
     for (member, name) in members.iter().zip(["a", "b", "c"]) {
         let file = fs::metadata(sandbox.path(&format!("{name}.etcd/member/snap/db")));
         assert!(file.unwrap().len() < 3 * MIB, "{name}");
+        // A member refuses puts until it has applied the end of the alarm, which a read waits for.
+        value(member, "a").await;
         member.put("a", "c").await;
     }
     assert_eq!(alarms(a).await, []);

@@ -127,7 +127,7 @@ fn the_new_program_reads_each_command_of_the_old_one() {
         let mut cluster = mixed_cluster::<Last<Old>, Last<New>>()?;
         for (old, new) in values(seed).into_iter().zip(values(seed)) {
             let request = cluster.propose(1, &old)?;
-            cluster.run(1)?;
+            cluster.run(2)?;
             assert_eq!(cluster.answer(request), Some(&Ok(())), "{old:?}");
             assert_eq!(cluster.machine(1)?.command, Some(old));
             assert_eq!(cluster.new_machine(2)?.command, Some(new));
@@ -142,7 +142,7 @@ fn the_old_program_reads_each_command_of_the_new_one() {
         let mut cluster = mixed_cluster::<Last<Old>, Last<New>>()?;
         for (old, new) in values(seed).into_iter().zip(values(seed)) {
             let request = cluster.propose_new(2, &new)?;
-            cluster.run(1)?;
+            cluster.run(2)?;
             assert_eq!(cluster.new_answer(request), Some(&Ok(())), "{new:?}");
             assert_eq!(cluster.machine(1)?.command, Some(old));
             assert_eq!(cluster.new_machine(2)?.command, Some(new));
