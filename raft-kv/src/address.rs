@@ -1,7 +1,7 @@
 //! The peer address of a member after its first start.
 //!
 //! The rule: a member keeps its stored address, unless it no longer listens there, and does listen at
-//! one that it was told about. So no outdated or mistyped address can cut it off.
+//! one that it was told about.
 
 use std::fs;
 use std::net::{SocketAddr, ToSocketAddrs, UdpSocket};
@@ -54,6 +54,9 @@ pub(crate) fn choose(
     let mut others = listed.into_iter().chain(remembered);
     let moved =
         others.find(|it| *it != address && leads_to(it, listen) && !leads_to(&address, listen));
+    if let Some(moved) = moved {
+        tracing::warn!("this member no longer listens at {address}, so it advertises {moved}");
+    }
     Some(moved.map_or(address, String::from))
 }
 

@@ -47,13 +47,14 @@ pub(crate) fn prepare(settings: &Settings, is_forced: bool) -> Result<Vec<String
     let (data, directory) = (&settings.directory, &member_directory(&settings.directory));
     let failed = |error| ForceError::Failed(data.clone(), error);
     let marker = directory.join(MARKER);
+    let was_forced = has_member(data) && marker.exists();
     if !is_forced {
-        if marker.exists() {
+        if was_forced {
             fs::remove_file(marker).map_err(failed)?;
         }
         return Ok(Vec::new());
     }
-    if marker.exists() {
+    if was_forced {
         tracing::warn!(
             "ignoring --force-new-cluster: the previous start had it too. Remove the flag. To \
              force a new cluster again, first delete {}",

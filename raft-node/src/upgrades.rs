@@ -94,6 +94,8 @@
 //! - **What serde leaves out without a trace.** After a field of a tuple that `skip_serializing_if`
 //!   omits, the others move up. A flattened `None` comes back as `Some` if all its fields are
 //!   optional. Avoid both.
+//! - **What a type's own `Deserialize` does to stored data,** outside hidden types. It may clamp a
+//!   number, or normalize two keys of a map to one, which loses an entry.
 //! - **Which element of a set has become which.** If a collection comes back in another order, the
 //!   node only counts the values under each name.
 //! - **Why a hidden field is gone.** It counts as an `alias` if a new field has the same value, and as
@@ -170,7 +172,8 @@
 //! To check a snapshot, the node builds a second copy of the state, and holds up to two encodings
 //! of it. For a `HashMap` of 140 MB in memory and 48 MB encoded, an allocator counted 241 MB more,
 //! or 299 MB with a new field and a JSON value. Serde also buffers a hidden type as a whole, so do
-//! not put a large collection under `tag`, `untagged` or `flatten`. A restore takes linear time.
+//! not put a large collection under `tag`, `untagged` or `flatten`. A restore takes time in
+//! proportion to the size, and after a change of types also to the depth of nesting.
 //!
 //! Version 1 encodes each command and snapshot by name too, to find fields that
 //! `skip_serializing_if` leaves out. The node applies no commands while it encodes a snapshot.

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use clap::ValueEnum;
 use raft_kv_server::formats::member_directory;
-use raft_kv_server::server::{Settings, has_etcd_data, has_member};
+use raft_kv_server::server::{Settings, has_etcd_data, has_member, stored_members};
 use raft_node::address::is_wildcard;
 use raft_node::store::layout::{IDENTITY, TOKEN};
 
@@ -314,7 +314,9 @@ impl MemberOptions {
                 Err(why) => return Err(why),
             }
         }
-        let stored = address::stored(&settings.directory).map(|(address, _)| address);
+        let (stored, count) = address::stored(&settings.directory).unzip();
+        // An address that the options name may only be late at boot, and other members rely on it.
+        let may_be_elsewhere = own.is_none() || count == Some(1);
         own = stored.clone().filter(|it| advertised.contains(it)).or(own);
         if let (Some(own), [_, _, ..]) = (&own, &advertised[..]) {
             tracing::warn!("other members use only {own} of --initial-advertise-peer-urls");
@@ -328,13 +330,21 @@ impl MemberOptions {
         };
         listen.sort_by_key(|address| is_local(address));
         let is_dynamic = joins || self.discovers;
-        let first = listen.first().map(String::as_str);
+        let first = listen.first().cloned();
         if advertised.iter().all(|it| is_wildcard(it)) && (first.is_some() || !is_numbered) {
             let is_alone = !is_dynamic && settings.join.is_empty();
-            let wildcard = own.as_deref().or(first);
+            let wildcard = own.as_deref().or(first.as_deref());
             let wildcard =
                 wildcard.filter(|it| self.allows_wildcard && is_alone && is_wildcard(it));
             let listed = own.as_deref().filter(|it| !is_wildcard(it));
+            // A list without any stored member describes a move of all of them, or another cluster.
+            if listen.is_empty() && self.lists_no_stored_member(&settings.directory) {
+                listen.extend(
+                    listed
+                        .filter(|it| address::leads_to(it, &[]))
+                        .map(String::from),
+                );
+            }
             let chosen = address::choose(&settings.directory, &listen, listed, is_dynamic);
             if let Some((chosen, listed)) = chosen.as_ref().zip(listed).filter(|(a, b)| a != b) {
                 tracing::warn!(
@@ -344,7 +354,9 @@ impl MemberOptions {
             }
             own = chosen.or_else(|| wildcard.map(loopback)).or(own);
         }
-        if let Some(own) = own.as_ref().filter(|_| listen.is_empty() && own == stored)
+        if let Some(own) = own
+            .as_ref()
+            .filter(|_| may_be_elsewhere && listen.is_empty() && own == stored)
             && !address::leads_to(own, &[])
         {
             let default = settings.peers.clone();
@@ -382,6 +394,15 @@ impl MemberOptions {
             return Err(OptionsError::WildcardPeer(settings.peers.clone()));
         }
         Ok(listen.collect())
+    }
+
+    fn lists_no_stored_member(&self, data: &Path) -> bool {
+        let is_listed = |it| {
+            self.initial_cluster
+                .iter()
+                .any(|(_, url)| url.address == it)
+        };
+        stored_members(data).is_ok_and(|(_, all)| !all.into_values().any(is_listed))
     }
 
     /// Returns the interval of the heartbeats. The election timeout is always ten times this

@@ -99,13 +99,13 @@ async fn the_files_of_the_operator_are_neither_taken_for_data_nor_moved() {
     member.stop().await;
     shell(
         &sandbox,
-        "cd a.etcd; rm -r member; echo mine | tee peers.txt cluster-token",
+        "cd a.etcd; rm -r member; echo mine | tee peers.txt cluster-token force-new-cluster.txt",
     );
     member.start().await;
     assert_eq!(keys(&member).await, 0);
     shell(
         &sandbox,
-        &format!("cd a.etcd; ls {files}; grep mine peers.txt"),
+        &format!("cd a.etcd; ls {files}; cmp peers.txt force-new-cluster.txt"),
     );
 }
 

@@ -48,9 +48,15 @@ async fn the_directory_of_another_cluster_is_refused() {
     start_all(&mut members).await;
     members[2].kill();
     members[2].add_options("--data-dir foreign");
-    members[2].spawn();
-    assert!(!serves(&mut members[2]).await);
-    members[2].logged("cluster ID mismatch").await;
+    let member = &mut members[2];
+    for _ in 0..2 {
+        shell(&sandbox, "rm c.log");
+        member.spawn();
+        assert!(!serves(member).await);
+        member.logged("cluster ID mismatch").await;
+        let listen = format!("--listen-peer-urls {}", member.peer);
+        member.options = member.options.replace(&listen, "");
+    }
 }
 
 #[tokio::test]

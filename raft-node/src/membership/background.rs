@@ -158,13 +158,15 @@ pub(crate) async fn notice_removal<T: Transport>(
         if is_alone && !std::mem::replace(&mut has_warned, true) {
             let tried: Vec<&str> = addresses.iter().map(|(_, address)| &**address).collect();
             let warning = format!(
-                "no other member answers, at {}. If the members have moved, list their new \
+                "no other member answers, at {}. If they are running, check the addresses that \
+                 they advertise, and this node's, {}. If the members have moved, list their new \
                  addresses in this node's options, or in peers.txt in its directory",
-                tried.join(", ")
+                tried.join(", "),
+                local.member.address
             );
             tracing::warn!("{warning}");
-            // A member that calls is running, so its address is wrong.
-            if is_called() {
+            // A member that calls is running, and so are those that have just admitted this node.
+            if is_called() || !shared.borrow().members.contains_key(&local.id) {
                 print_if_unlogged(&warning);
             }
         }
@@ -181,8 +183,7 @@ pub(crate) async fn notice_removal<T: Transport>(
                 let _ = membership.control.send(Control::Removed).await;
                 return;
             }
-            if answer.is_ok()
-                && !is_alone
+            if membership.connected_at(id).await.is_some()
                 && !is_called()
                 && !std::mem::replace(&mut has_warned_of_address, true)
             {

@@ -50,7 +50,7 @@ pub(crate) fn misreads(now: &[Schema], before: &[Schema]) -> Option<String> {
 fn explain(change: &str) -> String {
     format!(
         "this program has other types than the one that wrote the data: {change}. \
-         {KEEP_POSITIONS}. {BE_LENIENT}"
+         {KEEP_POSITIONS}. {BE_LENIENT}. That works only if the values still take the same bytes"
     )
 }
 

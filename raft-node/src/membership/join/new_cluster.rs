@@ -159,7 +159,7 @@ impl<T: Transport> Joiner<T> {
             progress.has_majority_since = None;
             let warning = format!(
                 "waiting for {silent}: the cluster is created once a majority of its initial \
-                 members has started"
+                 members has started, and answers at the listed addresses"
             );
             progress.warn("", warning);
             return false;
