@@ -26,12 +26,12 @@ pub(crate) fn stored(data: &Path) -> Option<(String, usize)> {
     Some((peers.get(&own.node)?.clone(), peers.len()))
 }
 
-/// Returns the address to advertise, or `None` to choose it as at a first start. `listed` is the
+/// Returns the address to advertise, or `None` to choose it as at a first start. `initial` is the
 /// member's own in `--initial-cluster`, and `is_dynamic` stands for `--join` or `--discover`.
 pub(crate) fn choose(
     data: &Path,
     listen: &[String],
-    listed: Option<&str>,
+    initial: Option<&str>,
     is_dynamic: bool,
 ) -> Option<String> {
     let (address, count) = stored(data)?;
@@ -39,7 +39,7 @@ pub(crate) fn choose(
     // Such an address was a default itself, and no other member depends on it.
     let is_default =
         count == 1 && (address.starts_with("127.0.0.1:") || address == "localhost:2380");
-    let is_replaced = first.is_some() && !listen.contains(&address) || listed.is_some();
+    let is_replaced = first.is_some() && !listen.contains(&address) || initial.is_some();
     let first = first.filter(|it| !is_wildcard(it));
     // With port 0, the node itself tries the stored address first.
     if is_default && is_replaced || first.and_then(port) == Some("0") {
@@ -51,7 +51,7 @@ pub(crate) fn choose(
         Ok(source) => port(source).and(Some(source)),
         Err(_) => first.filter(|_| is_dynamic),
     };
-    let mut others = listed.into_iter().chain(remembered);
+    let mut others = initial.into_iter().chain(remembered);
     let moved =
         others.find(|it| *it != address && leads_to(it, listen) && !leads_to(&address, listen));
     if let Some(moved) = moved {

@@ -336,19 +336,19 @@ impl MemberOptions {
             let wildcard = own.as_deref().or(first.as_deref());
             let wildcard =
                 wildcard.filter(|it| self.allows_wildcard && is_alone && is_wildcard(it));
-            let listed = own.as_deref().filter(|it| !is_wildcard(it));
+            let initial = own.as_deref().filter(|it| !is_wildcard(it));
             // A list without any stored member describes a move of all of them, or another cluster.
             if listen.is_empty() && self.lists_no_stored_member(&settings.directory) {
                 listen.extend(
-                    listed
+                    initial
                         .filter(|it| address::leads_to(it, &[]))
                         .map(String::from),
                 );
             }
-            let chosen = address::choose(&settings.directory, &listen, listed, is_dynamic);
-            if let Some((chosen, listed)) = chosen.as_ref().zip(listed).filter(|(a, b)| a != b) {
+            let chosen = address::choose(&settings.directory, &listen, initial, is_dynamic);
+            if let Some((chosen, initial)) = chosen.as_ref().zip(initial).filter(|(a, b)| a != b) {
                 tracing::warn!(
-                    "advertising {chosen}, although --initial-cluster says {listed}. To change \
+                    "advertising {chosen}, although --initial-cluster says {initial}. To change \
                      that, pass --initial-advertise-peer-urls"
                 );
             }

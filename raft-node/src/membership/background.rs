@@ -165,8 +165,8 @@ pub(crate) async fn notice_removal<T: Transport>(
                 local.member.address
             );
             tracing::warn!("{warning}");
-            // A member that calls is running, and so are those that have just admitted this node.
-            if is_called() || !shared.borrow().members.contains_key(&local.id) {
+            // The others are probably running if one calls, or if this node has seen no election yet.
+            if is_called() || membership.status().await.is_some_and(|it| it.term <= 1) {
                 print_if_unlogged(&warning);
             }
         }
@@ -188,7 +188,7 @@ pub(crate) async fn notice_removal<T: Transport>(
                 && !std::mem::replace(&mut has_warned_of_address, true)
             {
                 let warning = format!(
-                    "this node reaches the member at {address}, but no member has connected to {}, \
+                    "this node reaches node {id}, but no member has connected to {}, \
                      which it advertises. Check that address, and any firewall in between",
                     local.member.address
                 );

@@ -12,7 +12,7 @@ use tokio::sync::{mpsc, oneshot, watch};
 use tokio::time::{Instant, timeout_at};
 
 use super::admission::Policy;
-use crate::control::{Control, SharedState};
+use crate::control::{Control, SharedState, Status};
 use crate::core::{Error, Reason};
 use crate::divergence::Comparison;
 use crate::replica::{Admission, Member};
@@ -270,6 +270,12 @@ impl Membership {
         connected.await.ok()?
     }
 
+    pub(crate) async fn status(&self) -> Option<Status> {
+        let (answer, status) = oneshot::channel();
+        let _ = self.control.send(Control::Status(answer)).await;
+        status.await.ok()
+    }
+
     /// The connected members, including this node.
     pub(crate) async fn reachable(&self) -> BTreeSet<NodeId> {
         let (answer, reachable) = oneshot::channel();
@@ -353,9 +359,7 @@ impl Host for Membership {
     }
 
     async fn view(&self) -> Option<View> {
-        let (answer, status) = oneshot::channel();
-        let _ = self.control.send(Control::Status(answer)).await;
-        let applied = status.await.ok()?.applied;
+        let applied = self.status().await?.applied;
         let shared = self.shared.borrow().clone();
         self.policy.view(&shared, applied)
     }

@@ -283,10 +283,7 @@ impl<M: Machine> Node<M> {
 
     /// The status of the node, or `None` once it has stopped.
     pub async fn status(&self) -> Option<Status> {
-        let (answer, status) = oneshot::channel();
-        let asked = self.membership.control.send(Control::Status(answer)).await;
-        asked.ok()?;
-        status.await.ok()
+        self.membership.status().await
     }
 
     /// Returns a channel that tracks the leader and term as this node sees them. Once the node has
