@@ -42,7 +42,10 @@ async fn a_removed_founder_may_run_another_cluster() {
 #[tokio::test]
 async fn the_directory_of_another_cluster_is_refused() {
     let sandbox = Sandbox::new();
-    start_all(&mut sandbox.listed("")).await;
+    // These keep their ports reserved. A list with one of their addresses could just be outdated.
+    let mut former = sandbox.listed("");
+    start_all(&mut former).await;
+    former.iter_mut().for_each(Member::kill);
     shell(&sandbox, "mv c.etcd foreign; rm -r a.etcd b.etcd");
     let mut members = sandbox.listed("");
     start_all(&mut members).await;
