@@ -6,6 +6,8 @@
     const KINDS = { "+": "added", "-": "deleted" };
     const GAP = "[…]";
     const HEADING = "@@ ";
+    /** The pixels that a line needs besides its code: for its sign, and a button that says "Copied". */
+    const BUTTON_ROOM = 80;
 
     const span = (className, ...content) => {
         const element = document.createElement("span");
@@ -60,6 +62,16 @@
         });
     };
 
+    // A button that does not fit beside its line gets a row of its own. That resizes the diff,
+    // which an observer may not do before the next frame.
+    const buttonLayout = new ResizeObserver((diffs) => requestAnimationFrame(() => {
+        const buttons = diffs.flatMap(({ target }) => [...target.querySelectorAll(".copy-lines")]);
+        const fits = buttons.map(({ parentElement: line }) => (
+            line.lastElementChild.offsetWidth + BUTTON_ROOM <= line.parentElement.clientWidth
+        ));
+        buttons.forEach((button, index) => button.classList.toggle("own-row", !fits[index]));
+    }));
+
     // Unlike `navigator.clipboard`, mdBook's library also works on a class's plain HTTP server.
     new window.ClipboardJS(".copy-lines").on("success", (event) => {
         event.clearSelection();
@@ -76,6 +88,7 @@
         code.replaceChildren(...lines.map((line) => markLine(line, language ?? "plaintext")));
         code.classList.add("marked");
         addCopyButtons(code, lines);
+        buttonLayout.observe(code);
     }
 
     for (const code of document.querySelectorAll("main code.language-console")) {

@@ -6,6 +6,7 @@ import * as beside from './checks/beside.mjs';
 import * as boards from './checks/boards.mjs';
 import * as comparison from './checks/comparison.mjs';
 import * as keyboard from './checks/keyboard.mjs';
+import * as listings from './checks/listings.mjs';
 import * as pages from './checks/page.mjs';
 import * as plain from './checks/plain.mjs';
 import * as playground from './checks/playground.mjs';
@@ -73,6 +74,7 @@ export function jobs(folder, address, wanted, found, loaded, only = []) {
             ({ browser }) => beside.missing(browser, address, view, found),
         ]));
         list.push(({ browser }) => beside.download(browser, address, phone, found));
+        list.push(({ browser }) => listings.check(browser, address, found));
         if (playground.isIn(folder)) {
             list.push(...playground.jobs(address, found));
             list.push(...playground.runJobs(address, playground.withRun(folder, names), found));
