@@ -20,6 +20,7 @@ mod reader;
 mod serve;
 mod site;
 mod summary;
+mod unindexed;
 mod warnings;
 mod workspace;
 

@@ -18,6 +18,7 @@ use crate::playground::Files;
 use crate::preprocess::{Directives, Seen};
 use crate::publish::{self, Address};
 use crate::summary;
+use crate::unindexed;
 use crate::warnings;
 use crate::workspace::{BOOK_TOML, Workspace};
 
@@ -190,6 +191,7 @@ fn run_mdbook(
     let source = workspace.relative(&book.source_dir());
     let pages = rendered_pages(&book, &source);
     book.build()?;
+    unindexed::restore(&book.build_dir_for("html"))?;
     Ok(pages)
 }
 
