@@ -2,13 +2,13 @@
 //
 // With mdBook's own scores, a short heading with one of the words beats a section that has them
 // all. This ranks mdBook's index with the standard formula BM25 instead, adds synonyms, and
-// prefers the page of questions, whose answers lead on to the other pages.
+// prefers the best hit on the page of questions, whose answers lead on to the other pages.
 // Literal matches come before all that, for readers who type a symptom or an error message.
 (() => {
     "use strict";
 
     const QUESTIONS = "tour/questions.html#";
-    const QUESTION_WEIGHT = 1.6;
+    const QUESTION_WEIGHT = 1.3;
     /** The weight of a synonym, or of a completion of the word that is being typed. */
     const VARIANT_WEIGHT = 0.5;
     const TITLE_WEIGHT = 3;
@@ -118,13 +118,15 @@
             }
         }
         const isQuestion = (ref) => window.search.doc_urls[ref].startsWith(QUESTIONS);
+        // Only one question gets the extra weight, so that the others do not crowd out the chapters.
+        const [bestQuestion] = [...totals.keys()].filter(isQuestion).sort((a, b) => totals.get(b) - totals.get(a));
         const phrase = query.trim().toLowerCase();
         const stems = stemsOf(phrase);
         return Array.from(totals, ([ref, total]) => ({
             ref,
             doc: this.documentStore.getDoc(ref),
             literal: literalMatch(this.documentStore.getDoc(ref), phrase, stems),
-            score: total * (isQuestion(ref) ? QUESTION_WEIGHT : 1),
+            score: total * (ref === bestQuestion ? QUESTION_WEIGHT : 1),
         })).sort((a, b) => b.literal - a.literal || b.score - a.score);
     };
 })();
