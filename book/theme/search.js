@@ -135,4 +135,28 @@
             score: total * (ref === bestQuestion ? QUESTION_WEIGHT : 1),
         })).sort((a, b) => b.literal - a.literal || b.score - a.score);
     };
+
+    /** The words of a query that are worth highlighting. */
+    function keywordsOf(query) {
+        const words = (query.toLowerCase().replaceAll("’", "'").match(/[\w-][^\s,]*\w/g) ?? [])
+            .filter((word) => window.elasticlunr.stopWordFilter(word));
+        const specific = words.filter((word) => !FILLER.test(word));
+        return specific.length > 0 ? specific : words;
+    }
+
+    // mdBook highlights every word of the query, even the "a" in "leader", and has no hook to
+    // prevent it. So correct the links and the previews once it has listed them.
+    const results = document.getElementById("mdbook-searchresults");
+    new MutationObserver(() => {
+        const keywords = keywordsOf(document.getElementById("mdbook-searchbar").value).join(" ");
+        for (const link of results.querySelectorAll("a")) {
+            link.search = `?highlight=${encodeURIComponent(keywords)}`;
+        }
+        const stems = stemsOf(keywords);
+        for (const word of results.querySelectorAll(".teaser em")) {
+            if (!stemsOf(word.textContent).some((it) => stems.some((stem) => it.startsWith(stem)))) {
+                word.replaceWith(word.textContent);
+            }
+        }
+    }).observe(results, { childList: true });
 })();
