@@ -75,6 +75,7 @@ export function jobs(folder, address, wanted, found, loaded, only = []) {
         ]));
         list.push(({ browser }) => beside.download(browser, address, phone, found));
         list.push(({ browser }) => listings.check(browser, address, found));
+        list.push(({ browser }) => search.checkResults(browser, address, desk, found));
         if (playground.isIn(folder)) {
             list.push(...playground.jobs(address, found));
             list.push(...playground.runJobs(address, playground.withRun(folder, names), found));
