@@ -1,14 +1,17 @@
 //! Translates the reader's actions into changes to the plan.
 
 use sim::{
-    Action, CLIENTS, FOREVER, MOST_NODES, Mishap, Moment, NodeView, Step, Target, Way, WriteFate,
-    standard_node,
+    Action, CLIENTS, FOREVER, MOST_NODES, Mishap, Moment, NodeView, Step, TICK, Target, Way,
+    WriteFate, standard_node,
 };
 
 use crate::Session;
 use crate::network::{self, Groups};
 use crate::request::Act;
 use crate::session::LONGEST;
+
+/// The number of deliveries of one message that a link can hold.
+const MOST_COPIES: usize = 8;
 
 impl Session {
     /// Executes an action. If the action is not possible in the current state, changes nothing and
@@ -85,24 +88,14 @@ impl Session {
                 }
                 Action::Transfer { to, transferee: id }
             }
-            Act::Drop(message) => {
-                let (mishap, mut after) = self.message(message)?;
-                // The network may have duplicated the message. Keep the copies that have already
-                // arrived, and drop the rest.
-                after.retain(|delay| mishap.at() + delay < self.now());
-                self.replace(&mishap, after);
-                return Ok(());
+            Act::Drop(message) => return self.reschedule(message, |_, _| Vec::new()),
+            Act::Deliver(message) => return self.reschedule(message, |age, _| vec![age.max(1)]),
+            Act::Repeat(message) => {
+                return self.reschedule(message, |age, due| vec![age.max(1), due + TICK]);
             }
             Act::Delay { message, by } => {
-                let (mishap, after) = self.message(message)?;
                 let by = delay(by)?;
-                let now = self.now();
-                let later = |usual: &Moment| {
-                    let has_arrived = mishap.at() + usual < now;
-                    if has_arrived { *usual } else { usual + by }
-                };
-                self.replace(&mishap, after.iter().map(later).collect());
-                return Ok(());
+                return self.reschedule(message, |_, due| vec![due + by]);
             }
         };
         self.add(action);
@@ -148,6 +141,26 @@ impl Session {
         free.ok_or_else(|| {
             "All clients are waiting for answers. Let some time pass first.".to_owned()
         })
+    }
+
+    /// Changes when a message arrives. `delays` gets the message's age and its current delay, and
+    /// returns one delay for each delivery. Other copies of the message are not affected.
+    fn reschedule(
+        &mut self,
+        id: u64,
+        delays: impl Fn(Moment, Moment) -> Vec<Moment>,
+    ) -> Result<(), String> {
+        let (mishap, mut after) = self.message(id)?;
+        let copy = self.live.messages().into_iter().find(|it| it.id == id);
+        let due = copy.map_or(0, |it| it.arrives - it.sent);
+        if let Some(at) = after.iter().position(|it| *it == due) {
+            after.splice(at..=at, delays(self.now() - mishap.at(), due));
+        }
+        if after.len() > MOST_COPIES {
+            return Err(format!("A message arrives at most {MOST_COPIES} times."));
+        }
+        self.replace(&mishap, after);
+        Ok(())
     }
 
     /// Returns a message that is still in flight, and the delay of each of its copies.
@@ -212,7 +225,7 @@ pub(crate) fn time_out(nodes: &[NodeView], id: u64) -> Result<Action, String> {
     })
 }
 
-pub(crate) fn with_delays(mishap: &Mishap, delays: Vec<Moment>) -> Mishap {
+fn with_delays(mishap: &Mishap, delays: Vec<Moment>) -> Mishap {
     let mut changed = mishap.clone();
     if let Mishap::Message { after, .. } = &mut changed {
         *after = delays;

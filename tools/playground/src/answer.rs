@@ -1,8 +1,9 @@
 //! Handles requests from the page.
 
 use serde::Serialize;
-use sim::{End, FollowerView, MessageView, Moment, NodeView, RequestView, Told};
+use sim::{End, Exchange, FollowerView, Moment, NodeView, RequestView, Told};
 
+use crate::message::{self, Message};
 use crate::request::Request;
 use crate::{Game, Session, network};
 
@@ -10,14 +11,15 @@ use crate::{Game, Session, network};
 #[derive(Serialize)]
 struct State {
     now: Moment,
-    link: String,
+    link: Option<String>,
     undo: bool,
     nodes: Vec<NodeView>,
-    messages: Vec<MessageView>,
+    messages: Vec<Message>,
     followers: Vec<FollowerView>,
     groups: network::Groups,
     told: Vec<Told>,
     requests: Vec<RequestView>,
+    exchanges: Vec<Exchange>,
     violation: Option<Broken>,
 }
 
@@ -53,6 +55,10 @@ fn handle(session: &mut Option<Session>, request: &[u8]) -> Result<Option<Game>,
             *session = Some(Session::new(nodes, seed)?);
             return Ok(None);
         }
+        Request::Lesson(it) => {
+            *session = Some(Session::lesson(it.nodes, it.seed, it.spread.into()));
+            return Ok(None);
+        }
         Request::Open(link) => {
             *session = Some(Session::open(&link)?);
             return Ok(None);
@@ -62,7 +68,7 @@ fn handle(session: &mut Option<Session>, request: &[u8]) -> Result<Option<Game>,
     }
     let session = session.as_mut().ok_or("There is no cluster yet.")?;
     match request {
-        Request::New { .. } | Request::Open(_) | Request::Play(_) => {}
+        Request::New { .. } | Request::Lesson(_) | Request::Open(_) | Request::Play(_) => {}
         Request::Advance(by) => session.advance(by),
         Request::Step => session.step(),
         Request::Seek(to) => session.seek(to),
@@ -76,14 +82,15 @@ fn state(session: &mut Session) -> State {
     let live = &session.live;
     State {
         now: live.now(),
-        link: session.link().to_string(),
+        link: (session.spread.is_none()).then(|| session.link().to_string()),
         undo: session.can_undo(),
         nodes: live.nodes(),
-        messages: live.messages(),
+        messages: message::in_flight(live, &[]),
         followers: live.followers(),
         groups: network::groups(live),
         told: std::mem::take(&mut session.told),
         requests: live.requests(),
+        exchanges: live.exchanges(),
         violation: match live.end() {
             Some(End::Violation(violation)) => Some(Broken {
                 property: violation.property.name(),

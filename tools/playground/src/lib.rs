@@ -9,6 +9,7 @@
 //! | `session` | the simulator plan, and the reader's current position in the run |
 //! | `board` | the turn-based scenes and puzzles of the tour |
 //! | `switches` | switches a rule off for a puzzle |
+//! | `message` | a message as the page draws it |
 //! | `network` | partitions |
 //! | `request` | requests from the page |
 //! | `answer` | the state as JSON |
@@ -18,6 +19,7 @@ mod actions;
 mod answer;
 mod board;
 mod exports;
+mod message;
 mod network;
 mod request;
 mod session;

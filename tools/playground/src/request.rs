@@ -11,6 +11,8 @@ use crate::{Board, Flaw};
 pub(crate) enum Request {
     /// Starts a new cluster of `nodes` voters.
     New { nodes: u64, seed: u64 },
+    /// Starts a running cluster of the tour.
+    Lesson(Lesson),
     /// Opens a link.
     Open(String),
     /// Advances the run by the given duration.
@@ -34,6 +36,13 @@ pub(crate) struct Play {
     pub(crate) flaw: Option<Flaw>,
 }
 
+#[derive(Clone, Debug, Deserialize)]
+pub(crate) struct Lesson {
+    pub(crate) nodes: u64,
+    pub(crate) seed: u64,
+    pub(crate) spread: u8,
+}
+
 /// An action taken by the reader.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Act {
@@ -51,6 +60,8 @@ pub(crate) enum Act {
     Remove(u64),
     Transfer(u64),
     Drop(u64),
+    Deliver(u64),
+    Repeat(u64),
     Delay { message: u64, by: Moment },
 }
 
@@ -81,7 +92,7 @@ impl Request {
         let json: Value = serde_json::from_slice(text)
             .map_err(|error| format!("The request is not valid JSON: {error}."))?;
         let known = [
-            "new", "open", "advance", "step", "seek", "undo", "act", "play",
+            "new", "open", "advance", "step", "seek", "undo", "act", "play", "lesson",
         ];
         let (name, value) = name_of(&json, &known)?;
         Ok(match name {
@@ -97,6 +108,10 @@ impl Request {
             "play" => Request::Play(
                 Play::deserialize(value)
                     .map_err(|error| format!("The board is not valid: {error}."))?,
+            ),
+            "lesson" => Request::Lesson(
+                Lesson::deserialize(value)
+                    .map_err(|error| format!("The lesson is not valid: {error}."))?,
             ),
             "step" => Request::Step,
             "seek" => Request::Seek(number(value, name)?),
@@ -124,6 +139,8 @@ impl Act {
             "timeout",
             "join",
             "heal",
+            "deliver",
+            "repeat",
         ];
         let (name, value) = name_of(json, &known)?;
         if let "write" | "read" = name {
@@ -154,6 +171,8 @@ impl Act {
             "add" => Act::Add(id),
             "remove" => Act::Remove(id),
             "transfer" => Act::Transfer(id),
+            "deliver" => Act::Deliver(id),
+            "repeat" => Act::Repeat(id),
             "drop" => Act::Drop(id),
             _ => Act::Delay {
                 message: id,

@@ -20,11 +20,20 @@ const MOST_UNDONE: usize = 200;
 pub struct Session {
     pub(crate) plan: Plan,
     pub(crate) live: Live,
+    /// For a lesson: the number of ticks by which election timeouts vary.
+    pub(crate) spread: Option<u32>,
     /// For each action that can be undone: the plan as it was before, and the time of the action.
     before: Vec<(Plan, Moment)>,
     pub(crate) told: Vec<Told>,
     /// Whether the reader has been told why the run cannot continue.
     knows_end: bool,
+}
+
+fn start(plan: &Plan, spread: Option<u32>) -> Live {
+    match spread {
+        Some(spread) => Live::lesson(plan.clone(), spread),
+        None => Live::new(plan.clone()),
+    }
 }
 
 impl Session {
@@ -33,13 +42,27 @@ impl Session {
         if !(1..=sim::MOST_NODES).contains(&nodes) {
             return Err(format!("A cluster has 1 to 7 nodes, not {nodes}."));
         }
-        Ok(Session::of(Plan::standard(nodes, seed)))
+        Ok(Session::of(Plan::standard(nodes, seed), None))
+    }
+
+    /// Starts a running cluster of the tour. Its clocks tick in step, and a tick stands for a
+    /// millisecond: a message takes 12, and an election timeout at least 150.
+    pub(crate) fn lesson(nodes: u64, seed: u64, spread: u32) -> Self {
+        let mut plan = Plan::standard(nodes, seed);
+        plan.settings.election_ticks = 150;
+        for node in &mut plan.settings.nodes {
+            (node.tick, node.first_tick, node.write) = (5, 5, 1);
+            node.heartbeat_ticks = 60;
+            // As in the paper, the next heartbeat announces a commit.
+            node.piggybacked_commits = true;
+        }
+        Session::of(plan, Some(spread))
     }
 
     /// Opens a link, and goes to the moment that it specifies.
     pub fn open(link: &str) -> Result<Self, String> {
         let Link { plan, at } = link.parse()?;
-        let mut session = Session::of(plan);
+        let mut session = Session::of(plan, None);
         session.go(at.min(LONGEST));
         Ok(session)
     }
@@ -52,9 +75,10 @@ impl Session {
         }
     }
 
-    fn of(plan: Plan) -> Self {
+    fn of(plan: Plan, spread: Option<u32>) -> Self {
         Session {
-            live: Live::new(plan.clone()),
+            live: start(&plan, spread),
+            spread,
             plan,
             before: Vec::new(),
             told: Vec::new(),
@@ -93,7 +117,7 @@ impl Session {
 
     /// Replays the run up to a moment.
     fn go(&mut self, to: Moment) {
-        self.live = Live::new(self.plan.clone());
+        self.live = start(&self.plan, self.spread);
         self.live.run_until(to);
         self.knows_end = false;
         self.tell();
@@ -168,7 +192,7 @@ impl Session {
         plan.mishaps.retain(|mishap| mishap.at() < now);
         change(&mut plan);
         self.remember(now);
-        self.live = Live::new(plan.clone());
+        self.live = start(&plan, self.spread);
         self.plan = plan;
         self.live.run_until(now);
         self.live.take_told();

@@ -63,6 +63,6 @@ pub use shrink::{Shrunk, shrink};
 pub use story::trace;
 pub use tally::Tally;
 pub use world::{
-    End, EntryView, FollowerView, Live, MessageView, NodeView, Registers, RequestView, Told,
-    narrate,
+    End, EntryView, Exchange, FollowerView, Live, MessageFields, MessageView, NodeView, Registers,
+    RequestView, Told, narrate,
 };

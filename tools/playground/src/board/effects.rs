@@ -2,32 +2,35 @@
 
 use std::collections::BTreeMap;
 
-use serde::Serialize;
 use sim::NodeView;
 
 use super::Frame;
+use super::harm::is_no_op;
 
-/// The state by which a game is compared with its replay. It leaves out votes, because an election
-/// can have the same winner although one voter decides differently.
-#[derive(Debug, Serialize)]
-pub(super) struct Outcome {
-    leaders: Vec<u64>,
-    /// The index and the term of each node's entries.
-    logs: Vec<Vec<(u64, u64)>>,
-    committed: Option<u64>,
-    answers: Vec<String>,
-}
-
-impl Outcome {
-    pub(super) fn of(frame: &Frame) -> Self {
-        let leaders = frame.nodes.iter().filter(|it| it.role == "leader");
-        Outcome {
-            leaders: leaders.map(|it| it.id).collect(),
-            logs: frame.nodes.iter().map(entry_ids).collect(),
-            committed: frame.nodes.iter().map(|it| it.commit).max(),
-            answers: frame.requests.iter().map(|it| it.answer.clone()).collect(),
-        }
+/// Says what has changed, for a reader who has not heard of terms and indexes yet.
+pub(super) fn explain_simply(before: &Frame, after: &Frame) -> Vec<String> {
+    let mut told = Vec::new();
+    for (old, node) in before.nodes.iter().zip(&after.nodes) {
+        let change = match (old.role, node.role) {
+            (_, "candidate") if old.term != node.term => Some("asks to be elected"),
+            ("candidate", "leader") => Some("is elected"),
+            ("candidate", "follower") => Some("is not elected"),
+            ("leader", "follower") => Some("learns of a newer election, and stops leading"),
+            _ => None,
+        };
+        told.extend(change.map(|change| format!("n{} {change}.", node.id)));
+        let new = (node.log.iter()).filter(|it| !is_no_op(it) && !old.log.contains(it));
+        told.extend(new.map(|it| format!("n{} stores {}.", node.id, it.text)));
     }
+    let answered = (after.exchanges.iter()).filter(|it| !before.exchanges.contains(it));
+    told.extend(answered.filter_map(|it| {
+        let (_, seen) = it.response?;
+        Some(match it.writes {
+            Some(value) => format!("n{} tells Ada that x={value} is done.", it.node),
+            None => format!("n{} tells Ben that x is {seen}.", it.node),
+        })
+    }));
+    told
 }
 
 fn entry_ids(node: &NodeView) -> Vec<(u64, u64)> {

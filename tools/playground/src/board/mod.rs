@@ -5,15 +5,21 @@
 //! replay the moves with the rule on.
 
 mod cluster;
+mod contrast;
 mod effects;
+mod harm;
 mod moves;
 
-use serde::{Deserialize, Serialize};
-use sim::{FollowerView, MessageView, NodeView, Property, RequestView};
+use std::collections::BTreeSet;
 
+use serde::{Deserialize, Serialize};
+use sim::{Exchange, FollowerView, NodeView, Property};
+
+use crate::message::Message;
 use crate::switches::switch_off;
 use cluster::Cluster;
-use effects::Outcome;
+use contrast::Contrast;
+use harm::Remark;
 use moves::Move;
 
 /// The maximum number of moves, including the setup.
@@ -65,19 +71,31 @@ pub struct Turn {
     /// Why the move was impossible. This is not an error: a move that is possible with a rule off
     /// may be impossible in the replay.
     pub refused: Option<String>,
-    outcome: Option<Outcome>,
+    /// In a won game, this is set for the move that the rule would have changed.
+    contrast: Option<Contrast>,
 }
 
 /// The cluster at one moment.
-#[derive(Debug, Serialize)]
+#[derive(Clone, Debug, Default, Serialize)]
 pub struct Frame {
     /// The nodes.
     pub nodes: Vec<NodeView>,
-    messages: Vec<MessageView>,
+    messages: Vec<Message>,
     followers: Vec<FollowerView>,
     groups: Vec<Vec<u64>>,
-    requests: Vec<RequestView>,
+    exchanges: Vec<Exchange>,
+    /// The term, the voter and the candidate of every vote so far. A node knows only its last one.
+    ballots: BTreeSet<(u64, u64, u64)>,
+    /// The term and the id of every leader so far.
+    #[serde(skip)]
+    winners: Vec<(u64, u64)>,
+    /// The narration since the last frame.
     told: Vec<String>,
+    /// The rest of that narration, which a board without logs leaves out.
+    stored: Vec<String>,
+    /// The narration for a board without terms.
+    simple: Vec<String>,
+    harm: Option<Remark>,
 }
 
 impl Board {
@@ -92,33 +110,46 @@ impl Board {
         switch_off(flaw.map(|flaw| flaw.rule.as_str()))?;
         let game = self.run(moves, flaw.map(|flaw| flaw.breaks));
         switch_off(None)?;
-        game
+        let (mut game, off) = game?;
+        if flaw.is_some() && game.violation.is_some() {
+            let (_, on) = self.run(moves, None)?;
+            if let Some((at, contrast)) = contrast::find(&off, &on) {
+                game.turns[at].contrast = Some(contrast);
+            }
+        }
+        Ok(game)
     }
 
-    fn run(&self, moves: &[String], only: Option<Property>) -> Result<Game, String> {
+    /// Returns the game, and the state after each move.
+    fn run(&self, moves: &[String], only: Option<Property>) -> Result<(Game, Vec<Frame>), String> {
         let mut cluster = Cluster::new(self, only);
         for text in &self.setup {
             cluster.make(&text.parse()?)?;
         }
         let mut frames = vec![cluster.frame()];
-        let mut turns = Vec::new();
+        let (mut turns, mut states) = (Vec::new(), Vec::new());
         for text in moves {
             let next: Move = text.parse()?;
             let made = cluster.make(&next);
             let refused = made.as_ref().err().cloned();
             frames = made.unwrap_or_else(|_| vec![cluster.frame()]);
+            let told = frames
+                .iter()
+                .flat_map(|it| it.told.iter().chain(&it.stored));
             turns.push(Turn {
                 label: next.to_string(),
-                told: frames.iter().flat_map(|it| it.told.clone()).collect(),
+                told: told.cloned().collect(),
                 refused,
-                outcome: frames.last().map(Outcome::of),
+                contrast: None,
             });
+            states.extend(frames.last().cloned());
         }
-        let violation = cluster.violation;
-        Ok(Game {
+        let violation = cluster.violation().map(|it| (it.property, it.what.clone()));
+        let game = Game {
             turns,
             frames,
             violation,
-        })
+        };
+        Ok((game, states))
     }
 }

@@ -24,6 +24,7 @@ mod state_machine_safety;
 mod waiting;
 mod witness;
 
+use std::cell::OnceCell;
 use std::collections::BTreeMap;
 
 use raft_kernel::{
@@ -53,6 +54,8 @@ pub(crate) struct Checks {
     configurations: configuration::Configurations,
     pub(crate) reads: FreshReads,
     only: Option<Property>,
+    /// In a lesson: the first violation, which does not end the run.
+    tolerated: Option<OnceCell<Violation>>,
     /// The index of the last initial entry. The initial entries are those that the cluster is
     /// created with.
     founded: Index,
@@ -100,15 +103,33 @@ impl Checks {
             configurations: configuration::Configurations::founded(founded, conf_state),
             reads: FreshReads::default(),
             only,
+            tolerated: None,
             changes: 0,
         }
     }
 
+    /// Expects empty logs at the start, and records violations instead of returning them.
+    pub(crate) fn begin_lesson(&mut self, founders: &ConfState) {
+        self.nodes.fill_with(Node::default);
+        self.ledger = Ledger::of(&Log::default(), 0);
+        self.founded = 0;
+        self.configurations = configuration::Configurations::founded(0, founders);
+        self.tolerated = Some(OnceCell::new());
+    }
+
+    pub(crate) fn first_violation(&self) -> Option<&Violation> {
+        self.tolerated.as_ref()?.get()
+    }
+
     /// Ignores violations of properties that this run does not check.
     pub(crate) fn judge(&self, verdict: Verdict) -> Verdict {
-        match (verdict, self.only) {
-            (Err(violation), Some(only)) if violation.property != only => Ok(()),
-            (verdict, _) => verdict,
+        match (verdict, self.only, &self.tolerated) {
+            (Err(violation), Some(only), _) if violation.property != only => Ok(()),
+            (Err(violation), _, Some(first)) => {
+                first.get_or_init(|| violation);
+                Ok(())
+            }
+            (verdict, ..) => verdict,
         }
     }
 

@@ -48,6 +48,8 @@ pub(super) struct Clients {
     pending: [Option<Pending>; CLIENTS as usize],
     numbers: [u32; CLIENTS as usize],
     pub(super) history: Vec<Operation>,
+    /// The node that received each request of the history.
+    pub(super) asked: Vec<NodeId>,
     /// Counts requests and responses, which gives them a total order.
     events: u64,
 }
@@ -119,6 +121,7 @@ impl Clients {
             since: now,
             kind,
         });
+        self.asked.push(at);
         self.history.push(Operation {
             client,
             key,

@@ -95,6 +95,10 @@ impl World<'_> {
         };
         if let Some(watch) = &mut self.watch {
             watch.takes(id, &input);
+            // The engine has no setting for the spread, so a lesson's timer overrides its own.
+            if server.spread.is_some() {
+                node.set_election_timeout(watch.timers[place(id)].timeout);
+            }
         }
         self.recorder.is_tick = matches!(input, Input::Tick);
         let is_answer = matches!(&input, Input::Message { message, .. }

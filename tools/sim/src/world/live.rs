@@ -41,14 +41,14 @@ pub enum End {
 
 /// A run of a plan that can be paused and inspected at any moment.
 pub struct Live {
-    world: World<'static>,
+    pub(super) world: World<'static>,
     end: Option<End>,
     /// The number of client responses that have been checked.
     answered: usize,
     told: Vec<Told>,
 }
 
-fn watched(plan: Plan, stop: Moment, run_options: RunOptions) -> World<'static> {
+pub(super) fn watched(plan: Plan, stop: Moment, run_options: RunOptions) -> World<'static> {
     let mut world = World::new(Cow::Owned(plan), run_options);
     world.watch = Some(Box::new(Watch::new(stop, MOST_STEPS)));
     if run_options.story {
@@ -96,8 +96,12 @@ pub fn narrate(plan: &Plan, until: Moment) -> (String, Option<Violation>) {
 impl Live {
     /// Starts the cluster of a plan, at moment 0.
     pub fn new(plan: Plan) -> Self {
+        Live::boot(watched(plan, Moment::MAX, RunOptions::default()))
+    }
+
+    pub(super) fn boot(world: World<'static>) -> Self {
         let mut live = Live {
-            world: watched(plan, Moment::MAX, RunOptions::default()),
+            world,
             end: None,
             answered: 0,
             told: Vec::new(),

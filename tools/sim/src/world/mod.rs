@@ -6,9 +6,12 @@
 mod actions;
 mod ambush;
 mod clients;
+mod details;
 mod disk;
+mod founders;
 mod inputs;
 mod interventions;
+mod lesson;
 mod live;
 mod machine;
 mod network;
@@ -34,6 +37,7 @@ use crate::run::{Outcome, RunOptions};
 use crate::story::Story;
 use crate::tally::Tally;
 
+pub use details::{Exchange, MessageFields};
 pub use live::{End, Live, Told, narrate};
 pub use view::{EntryView, FollowerView, MessageView, NodeView, Registers, RequestView};
 

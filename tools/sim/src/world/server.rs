@@ -8,12 +8,13 @@ use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use raft_kernel::{
-    AppendAck, AppendMessages, AppendWork, ApplyWork, Bytes, CommitMessages, ConfChange, Config,
-    Error, Event, InflightLimit, MemoryStorage, Message, NodeId, RawNode, ReadMode, Ready,
-    StorageWrites, Term, WriteTimeout,
+    AppendAck, AppendMessages, AppendWork, ApplyWork, Bytes, CommitMessages, ConfChange, ConfState,
+    Config, Error, Event, InflightLimit, Message, NodeId, RawNode, ReadMode, Ready, StorageWrites,
+    Term, WriteTimeout,
 };
 
 use super::disk::Disk;
+use super::founders::WithFounders;
 use super::machine::Machine;
 use super::watch::Timer;
 use crate::plan::{Moment, NodeSettings, Settings};
@@ -61,8 +62,12 @@ pub(super) struct Server {
     pub(super) id: NodeId,
     pub(super) settings: NodeSettings,
     pub(super) disk: Disk,
+    /// In a lesson: the members before the first entry.
+    pub(super) founders: ConfState,
+    /// In a lesson: the number of ticks by which election timeouts vary.
+    pub(super) spread: Option<u32>,
     /// `None` while the node is down.
-    pub(super) node: Option<RawNode<MemoryStorage>>,
+    pub(super) node: Option<RawNode<WithFounders>>,
     /// The number of times that the node has been started.
     pub(super) start: u32,
     pub(super) machine: Machine,
@@ -94,6 +99,8 @@ impl Server {
             id,
             settings,
             disk,
+            founders: ConfState::default(),
+            spread: None,
             node: None,
             start: 0,
             machine: Machine::default(),
@@ -155,6 +162,9 @@ impl Server {
         if !keeps_machine || self.machine.applied < snapshot.index {
             self.machine = Machine::restored(&snapshot);
         }
+        if self.machine.applied == 0 {
+            self.machine.conf_state = self.founders.clone();
+        }
         self.start += 1;
         let mut config = self.config(shared);
         config.applied = if keeps_machine {
@@ -168,7 +178,11 @@ impl Server {
             let mut events = events.lock().unwrap_or_else(PoisonError::into_inner);
             events.push(event);
         };
-        let mut node = RawNode::with_events(&config, self.disk.written.clone(), sink)?;
+        let storage = WithFounders {
+            log: self.disk.written.clone(),
+            founders: self.founders.clone(),
+        };
+        let mut node = RawNode::with_events(&config, storage, sink)?;
         if shared.bootstraps && self.id <= shared.voters {
             // Call `bootstrap` after every start, because a crash may have torn the first write.
             match node.bootstrap((1..=shared.voters).map(|id| (id, ""))) {
@@ -200,7 +214,8 @@ impl Server {
     /// Returns the election timer of the node after its latest start.
     pub(super) fn timer(&self, shared: &Settings) -> Timer {
         let seed = self.config(shared).seed;
-        Timer::new(shared.election_ticks, seed, self.id)
+        let spread = self.spread.unwrap_or(shared.election_ticks);
+        Timer::new(shared.election_ticks, spread, seed, self.id)
     }
 
     fn config(&self, shared: &Settings) -> Config {

@@ -1,7 +1,8 @@
 //! What a viewer sees of a run: the state of each node, messages in flight, and requests.
 
 use raft_kernel::{
-    AppendOutcome, Index, MessageBody, NodeId, Role, Storage as _, Term, VoteOutcome,
+    AppendOutcome, Entry, Index, MessageBody, NodeId, Payload, Role, Storage as _, Term,
+    VoteOutcome,
 };
 use serde::Serialize;
 
@@ -76,6 +77,20 @@ pub struct EntryView {
     pub text: String,
     /// Whether the entry survives a crash.
     pub durable: bool,
+}
+
+impl EntryView {
+    pub(super) fn unwritten(entry: &Entry) -> Self {
+        EntryView {
+            index: entry.index,
+            term: entry.term,
+            text: match &entry.payload {
+                Payload::Empty => "no-op".to_owned(),
+                other => trace::words::payload(other, machine::describe_command),
+            },
+            durable: false,
+        }
+    }
 }
 
 /// A message that has not arrived yet.
@@ -227,18 +242,13 @@ impl World<'_> {
         } else {
             raft_kernel::Entries::default()
         };
-        let view = |entry: &raft_kernel::Entry, durable| EntryView {
-            index: entry.index,
-            term: entry.term,
-            text: trace::words::payload(&entry.payload, machine::describe_command),
-            durable,
-        };
         let durable = server.disk.last_index();
-        let stored = stored
-            .iter()
-            .map(|entry| view(entry, entry.index <= durable));
+        let stored = stored.iter().map(|entry| EntryView {
+            durable: entry.index <= durable,
+            ..EntryView::unwritten(entry)
+        });
         stored
-            .chain(pending.iter().map(|entry| view(entry, false)))
+            .chain(pending.iter().map(EntryView::unwritten))
             .collect()
     }
 

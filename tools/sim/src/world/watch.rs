@@ -68,6 +68,7 @@ pub(crate) struct Timer {
     /// The number of ticks after which the node starts an election.
     pub(crate) timeout: u32,
     base: u32,
+    spread: u32,
     random: u64,
     term: Term,
 }
@@ -77,9 +78,10 @@ impl Timer {
     /// on the seed and the node's id. The engine draws a timeout, then a number for the ids of its
     /// read requests, and then a new timeout whenever the node becomes a follower, a candidate or a
     /// leader.
-    pub(super) fn new(base: u32, seed: u64, id: NodeId) -> Self {
+    pub(super) fn new(base: u32, spread: u32, seed: u64, id: NodeId) -> Self {
         let mut timer = Timer {
             base,
+            spread,
             random: seed ^ id.wrapping_mul(0x9e37_79b9_7f4a_7c15),
             ..Timer::default()
         };
@@ -95,7 +97,7 @@ impl Timer {
     }
 
     fn draw(&mut self) {
-        let more = ((self.number() >> 32) * u64::from(self.base)) >> 32;
+        let more = ((self.number() >> 32) * u64::from(self.spread)) >> 32;
         self.timeout = self.base + u32::try_from(more).unwrap_or(0);
     }
 

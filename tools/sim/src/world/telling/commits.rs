@@ -28,7 +28,9 @@ impl World<'_> {
             let progress = leader.progress.values();
             let copies = progress.filter(|it| it.match_index >= index).count();
             if let Some(few) = self.short_of_majority(copies as u64) {
-                return Some(format!("n{id} commits {command} with {few} copies."));
+                return Some(format!(
+                    "n{id} commits {command} after counting {few} copies."
+                ));
             }
         }
         Some(if term == last_term {

@@ -1,6 +1,6 @@
 //! Explains the engine events: elections, votes, snapshots and leader changes.
 
-use raft_kernel::{Event, NodeId, Role};
+use raft_kernel::{Event, NodeId, Role, Storage as _};
 
 use super::Known;
 use crate::check::place;
@@ -80,9 +80,15 @@ impl World<'_> {
                 format!("n{id} has waited too long for its disk.")
             }
             Event::StorageRecovered { .. } => format!("n{id}'s disk is responding again."),
-            Event::RejectedAppend { prev_index } => format!(
-                "n{id} rejects the new entries, because it lacks the leader's entry {prev_index}."
-            ),
+            Event::RejectedAppend { prev_index } => {
+                let why = match self.servers[place(id)].disk.written.term(*prev_index) {
+                    Ok(term) => {
+                        format!("its entry {prev_index} is from term {term}, unlike the leader's")
+                    }
+                    Err(_) => format!("it has no entry {prev_index}"),
+                };
+                format!("n{id} refuses the AppendEntries, because {why}.")
+            }
             Event::SentSnapshot { follower, .. } => format!(
                 "n{follower} needs entries that n{id} no longer has, so n{id} sends its snapshot."
             ),

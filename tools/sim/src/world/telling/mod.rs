@@ -124,10 +124,18 @@ impl World<'_> {
                 continue;
             };
             if before.is_up && !now.is_up {
-                let text = format!("n{id} stops, and keeps only what is on its disk.");
+                let text = format!("n{id} crashes, and keeps only what is on its disk.");
                 told.push((Some(id), text));
             } else if now.start != before.start {
-                let text = format!("n{id} restarts with the term and the log from its disk.");
+                let node = self.servers[place(id)].node.as_ref();
+                let vote = match node.and_then(|node| node.status().hard_state.vote) {
+                    Some(candidate) => format!("its vote for n{candidate}"),
+                    None => "no vote".to_owned(),
+                };
+                let text = format!(
+                    "n{id} restarts in term {}, with its log and {vote}.",
+                    now.term
+                );
                 told.push((Some(id), text));
                 // Every node starts as a follower, so this role needs no explanation.
                 before.role = Role::Follower;
@@ -150,10 +158,7 @@ impl World<'_> {
                 || (!is_kept && log.first_index().is_ok_and(|first| first <= before.0))
             {
                 let text = if self.servers[place(id)].node.is_some() {
-                    format!(
-                        "n{id} replaces entries that were never committed with those of the new \
-                         leader."
-                    )
+                    format!("n{id} deletes the entries that conflict with the leader's log.")
                 } else {
                     format!("n{id}'s disk has lost the end of the log.")
                 };
