@@ -102,7 +102,7 @@
                 }
             } else if (block.matches(".notes")) {
                 section.cues.push(text());
-            } else if (block.matches("p")) {
+            } else if (block.matches("p, details")) {
                 section.prose.push(text());
             } else {
                 const last = steps.at(-1);
@@ -131,7 +131,6 @@
                 block.classList.toggle("on-stage", block === heading || blocks.includes(block));
             }
             main.classList.toggle("pair", blocks.length === 2);
-            main.querySelector(".on-stage:not(:has(.board)) .live-start")?.click();
             main.scrollTop = 0;
             counter.textContent = `${index + 1} / ${steps.length}`;
             const place = `${location.pathname.split("/").at(-1)}#${heading.id}`;
@@ -152,7 +151,7 @@
             const next = main.querySelector(".on-stage .next-move:enabled:not([hidden])");
             if (next) {
                 next.click();
-            } else if (!main.querySelector(".on-stage .live-start:disabled")) {
+            } else if (!main.querySelector(".on-stage[data-files]:not(.ready, .failed)")) {
                 move(1);
             }
         }
@@ -171,7 +170,7 @@
             // mdBook listens on the document, and would turn the page.
             event.stopPropagation();
             const isTaken = event.defaultPrevented || event.altKey || event.ctrlKey
-                || event.metaKey || event.target.matches("input, select");
+                || event.metaKey || (event.key.startsWith("Arrow") && event.target.matches("[type=range], select"));
             if (!isTaken && keys[event.key]) {
                 event.preventDefault();
                 keys[event.key]();
@@ -199,6 +198,6 @@
     } else {
         const start = button("Show as a lecture", openLecture);
         start.className = "lecture-start";
-        main.querySelector("h1").after(start);
+        main.append(start);
     }
 })();

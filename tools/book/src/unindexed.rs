@@ -1,4 +1,4 @@
-//! Keeps speaker's notes and the labels in figures out of the search index.
+//! Keeps speaker's notes, figures' labels and the text behind live clusters out of the search index.
 //!
 //! mdBook indexes all text, even hidden text, and has no setting to exclude an element. It does
 //! skip comments, so this text passes through mdBook inside comments, which [`restore`] unwraps.
@@ -14,15 +14,17 @@ use regex::{Captures, Regex};
 use walkdir::WalkDir;
 
 static ELEMENT: LazyLock<Regex> = LazyLock::new(|| {
-    Regex::new(r#"(?s)<svg\b.*?</svg>|<aside class="notes\b.*?</aside>"#)
-        .expect("a constant pattern")
+    Regex::new(
+        r#"(?s)<svg\b.*?</svg>|<aside class="notes\b.*?</aside>|<div class="live-text">.*?</div>"#,
+    )
+    .expect("a constant pattern")
 });
 static TEXT: LazyLock<Regex> =
     LazyLock::new(|| Regex::new(r">(\s*[^<>\s][^<>]*)<").expect("a constant pattern"));
 static COMMENT: LazyLock<Regex> =
     LazyLock::new(|| Regex::new(r"<!--unindexed ([^<>]*) -->").expect("a constant pattern"));
 
-/// Wraps the text of a page's notes and figures in comments.
+/// Wraps the text of a page's notes, figures and live clusters in comments.
 pub(crate) fn hide(markdown: &str) -> String {
     let mut hidden = String::new();
     let mut copied = 0;

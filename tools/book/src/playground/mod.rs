@@ -1,8 +1,8 @@
-//! The files of the playground: its scripts, its styles and its WebAssembly modules.
+//! The files of the playground: its scripts and its WebAssembly modules.
 //!
 //! The name of their folder changes whenever their contents change, so a browser never mixes files
-//! from different versions. A page loads none of them until a reader starts a playground; see
-//! `book/theme/playground.js`.
+//! from different versions. A page loads none of them until a live cluster is nearly in view; see
+//! `book/theme/live/start.js`.
 
 pub(crate) mod board;
 mod module;
@@ -18,7 +18,7 @@ use toolkit::wasm;
 use crate::workspace::Workspace;
 
 /// The folder of the scripts and styles.
-const THEME: &str = "book/theme";
+pub(crate) const THEME: &str = "book/theme/live";
 
 #[derive(Debug)]
 pub(crate) struct Files {
@@ -36,7 +36,7 @@ impl Files {
         let Some(module) = module::compile(&workspace.root)? else {
             return Ok(None);
         };
-        let mut files = read_files(&workspace.root.join(THEME), "playground-", "")?;
+        let mut files = read_files(&workspace.root.join(THEME), "", ".js")?;
         offline::pack(&mut files, &module);
         files.push(("playground.wasm".to_string(), module));
         // `cargo lab module` compiles the modified engines of the labs, which takes many minutes.

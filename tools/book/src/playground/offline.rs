@@ -9,7 +9,7 @@ use base64::engine::general_purpose::STANDARD;
 use serde_json::json;
 
 /// The script that unpacks the files. It gets them as `window.playgroundFiles`.
-const LOADER: &str = "playground-offline.js";
+const LOADER: &str = "offline.js";
 
 /// Puts the other scripts and the WebAssembly module at the start of the loader.
 pub(super) fn pack(files: &mut [(String, Vec<u8>)], module: &[u8]) {

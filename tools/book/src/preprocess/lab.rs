@@ -2,9 +2,8 @@
 //! how to run the lab, and how the bug is detected. `{{#lab NN link}}` shows only the lab's number.
 //! If the lab has a page, the number links to that page.
 //!
-//! On a lab's page, the diagram of the failure is followed by a placeholder for a button. The
-//! button opens two copies of the failing run side by side: one with the modified engine and one
-//! with the original.
+//! On a lab's page, the diagram of the failure is followed by two live copies of the failing run,
+//! side by side: one with the modified engine and one with the original.
 //!
 //! All information about a lab comes from the lab's `lab.toml`, so the page and `cargo lab` always
 //! describe the same bug.
@@ -15,7 +14,7 @@ use std::path::Path;
 use lab::catalogue::{self, Lab, Proof};
 
 use crate::finding::Problem;
-use crate::playground::Files;
+use crate::playground::{Files, board};
 use crate::workspace::Workspace;
 
 /// Returns the list or the link that replaces the directive.
@@ -60,8 +59,8 @@ fn link(lab: &Lab, page_folder: &Path) -> String {
     }
 }
 
-/// Returns the placeholder for the button that compares the engines; `playground.js` creates the
-/// button. The placeholder is needed only if `page` describes a lab, `trace` shows that lab's
+/// Returns the placeholder for the comparison of the engines, which `live/start.js` fills
+/// in. The placeholder is needed only if `page` describes a lab, `trace` shows that lab's
 /// failure, and the book includes the lab's WebAssembly module. Otherwise, the result is an empty
 /// string.
 pub(crate) fn comparison(trace: &str, page: &Path, workspace: &Workspace, files: &Files) -> String {
@@ -80,9 +79,12 @@ pub(crate) fn comparison(trace: &str, page: &Path, workspace: &Workspace, files:
     }
     let story = fs::read_to_string(&trace).unwrap_or_default();
     let (first, last) = moments(&story);
+    let run = link.parse::<sim::Link>();
+    let nodes = run.map_or(0, |run| run.plan.settings.nodes.len() as u64);
+    let size = board::size(nodes, nodes);
     format!(
         "<div class=\"live\" data-files=\"{}/\" data-module=\"{module}\" data-link=\"{link}\" \
-         data-first=\"{first}\" data-last=\"{last}\"></div>\n",
+         data-first=\"{first}\" data-last=\"{last}\" data-kind=\"comparison\"{size}></div>\n",
         files.folder()
     )
 }

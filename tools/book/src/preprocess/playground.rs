@@ -2,10 +2,10 @@
 //! the diagram of a run, which readers can continue in a playground.
 //!
 //! FILE contains a `cargo sim` plan, or a link that was copied from a playground. A FILE that ends
-//! in `.toml` is a scene or a puzzle of the tour, and needs no caption.
+//! in `.toml` is a scene or a puzzle of the tour, and may be followed by the names of others.
 //!
 //! This module writes what readers see without scripts, in print and in the EPUB. The script
-//! `playground.js` adds the button that starts the playground.
+//! `live/start.js` puts the live cluster in its place.
 
 use std::path::Path;
 
@@ -17,12 +17,9 @@ use crate::finding::Problem;
 use crate::playground::{Files, board};
 use crate::workspace::Workspace;
 
-/// A picture of nodes that exchange messages. It uses the text colour, so it suits every theme.
-const PICTURE: &str = include_str!("playground.svg");
-
 /// The text for readers who cannot run a playground.
-const WITHOUT: &str = "<p class=\"live-without\">The web version of this book has a live cluster \
-     here. It needs a browser with JavaScript.</p>\n";
+const WITHOUT_SCRIPTS: &str = "The web version of this book has a live cluster here. It needs a \
+     browser with JavaScript.";
 
 const HOW_TO_WRITE: &str = "write the plan with `cargo sim`, or copy a link from the playground \
      into the file";
@@ -36,18 +33,26 @@ pub(crate) fn expand(
     files: Option<&Files>,
 ) -> Result<String, Problem> {
     if argument.is_empty() {
-        let content = format!("{PICTURE}{WITHOUT}");
-        return Ok(place(files, "", &content));
+        let attributes = format!(" data-kind=\"playground\"{}", board::size(3, 3));
+        return Ok(place(files, &attributes, ""));
     }
     let (path, caption) = argument.split_once(' ').unwrap_or((argument, ""));
     let file = listing::read(path, page_folder, workspace)?;
     if Path::new(path).extension() == Some("toml".as_ref()) {
-        let (attributes, content) = board::render(&file.lines().join("\n")).map_err(|why| {
-            Problem::new(
-                format!("{}: {why}", file.shown()),
-                "see book/data/tour/README.md",
-            )
-        })?;
+        let invalid = |file: &str, why| {
+            Problem::new(format!("{file}: {why}"), "see book/data/tour/README.md")
+        };
+        let path = Path::new(path);
+        let first = path.file_stem().unwrap_or_default().to_string_lossy();
+        let mut scripts = Vec::new();
+        for name in [&*first].into_iter().chain(caption.split_whitespace()) {
+            let path = path.with_file_name(format!("{name}.toml"));
+            let file = listing::read(&path.to_string_lossy(), page_folder, workspace)?;
+            let script = board::Script::parse(name, &file.lines().join("\n"));
+            scripts.push(script.map_err(|why| invalid(file.shown(), why))?);
+        }
+        let (attributes, content) =
+            board::render(&scripts).map_err(|why| invalid(file.shown(), why))?;
         return Ok(place(files, &attributes, &content));
     }
     let link = read_run(&file.lines().join("\n"))
@@ -64,9 +69,11 @@ pub(crate) fn expand(
     };
     // Collapse the diagram: even a short run fills several screens, and readers mainly come here to
     // continue the run in the playground.
-    let content =
-        format!("<details>\n<summary>Diagram: {name}</summary>\n{diagram}</details>\n{WITHOUT}");
-    Ok(place(files, &format!(" data-link=\"{link}\""), &content))
+    let diagram = format!("<details>\n<summary>Diagram: {name}</summary>\n{diagram}</details>\n");
+    let nodes = link.plan.settings.nodes.len() as u64;
+    let size = board::size(nodes, nodes);
+    let attributes = format!(" data-kind=\"run\"{size} data-link=\"{link}\"");
+    Ok(place(files, &attributes, "") + &diagram)
 }
 
 /// Parses either a simulator plan or a link to a moment of a run. For a plan, returns a link to the
@@ -92,8 +99,22 @@ fn with_title(trace: &str, caption: &str) -> String {
 /// The element that the playground replaces. It contains no empty line, because that would end the
 /// HTML block.
 fn place(files: Option<&Files>, attributes: &str, content: &str) -> String {
-    let folder = files.map_or_else(String::new, |files| {
-        format!(" data-files=\"{}/\"", files.folder())
-    });
-    format!("<div class=\"live\"{folder}{attributes}>\n{content}</div>\n")
+    let (folder, why) = match files {
+        Some(files) => (
+            format!(" data-files=\"{}/\"", files.folder()),
+            WITHOUT_SCRIPTS.to_owned(),
+        ),
+        None => (
+            String::new(),
+            format!(
+                "A live cluster belongs here, but this copy of the book was built without its engine. \
+             To add it, run <code>{}</code>, and build the book again.",
+                toolkit::wasm::HOW_TO_ADD
+            ),
+        ),
+    };
+    format!(
+        "<div class=\"live\"{folder}{attributes}>\n<div class=\"live-text\">\n\
+         <p class=\"live-without\">{why}</p>\n{content}</div>\n</div>\n"
+    )
 }

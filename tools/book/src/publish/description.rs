@@ -78,6 +78,7 @@ impl Opening {
             "h2" | "h3" | "pre" | "figure" | "table" | "blockquote" | "svg" if is_start => {
                 self.is_over.set(true);
             }
+            "div" if tag.attrs.iter().any(|it| &*it.value == "live") => self.is_over.set(true),
             _ => {}
         }
     }

@@ -26,7 +26,7 @@ use crate::workspace::BOOK_TOML;
 pub(crate) use address::Address;
 use page::{Kind, PageContext};
 
-/// The image shown in link previews, relative to the site.
+/// The image shown in link previews, relative to the site. `NAME.png` beside a page replaces it.
 const PREVIEW: &str = "social-preview.png";
 
 /// The rendered site, and information about the book.
@@ -84,7 +84,7 @@ fn amend_pages(book: &Book<'_>) -> Result<Vec<Problem>> {
         title: book.title(),
         epub: &book.epub_name(),
         address: book.address,
-        has_preview: book.folder.join(PREVIEW).is_file(),
+        site: book.folder,
     };
     let mut problems = Vec::new();
     for (path, kind) in written_pages(book) {

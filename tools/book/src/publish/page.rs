@@ -27,7 +27,8 @@ pub(super) struct PageContext<'a> {
     pub(super) title: &'a str,
     pub(super) epub: &'a str,
     pub(super) address: Option<&'a Address>,
-    pub(super) has_preview: bool,
+    /// The folder of the rendered site.
+    pub(super) site: &'a Path,
 }
 
 /// A download icon (an arrow pointing into a tray), the same size as mdBook's own icons.
@@ -46,7 +47,11 @@ pub(super) fn amend(
 ) -> (String, Vec<Problem>) {
     let mut page = keep_options_whole(&correct_content(&title_predictions(text)));
     let mut problems = Vec::new();
-    for (place, change) in changes(path, context) {
+    let mut changes = Vec::from(changes(path, context));
+    if *kind != Kind::Print && page.contains("<div class=\"cover") {
+        changes.extend(cover_changes());
+    }
+    for (place, change) in changes {
         if place.is_match(&page) {
             page = place.replace(&page, change.as_str()).into_owned();
         } else {
@@ -157,6 +162,23 @@ fn changes(path: &Path, context: &PageContext<'_>) -> [(&'static Regex, String);
     ]
 }
 
+/// Returns the replacements for a page that begins with a `div.cover`, which takes the whole width
+/// of the window. The reader's choice for the sidebar remains stored for the other pages.
+fn cover_changes() -> [(&'static Regex, String); 2] {
+    static PLACES: LazyLock<[Regex; 2]> = LazyLock::new(|| {
+        [
+            r#"(<html [^>]*class=")"#,
+            r"sidebar = sidebar \|\| 'visible';",
+        ]
+        .map(pattern)
+    });
+    let [classes, sidebar] = &*PLACES;
+    [
+        (classes, "${1}with-cover ".into()),
+        (sidebar, "sidebar = 'hidden';".into()),
+    ]
+}
+
 /// Returns the metadata tags for this page. They replace mdBook's description tag, which is the
 /// same on every page.
 fn head(page: &str, kind: &Kind, context: &PageContext<'_>) -> String {
@@ -194,8 +216,9 @@ fn head(page: &str, kind: &Kind, context: &PageContext<'_>) -> String {
     };
     let whole = xml::escape(&address.of(canonical));
     meta("property", "og:url", &whole);
-    if context.has_preview {
-        let preview = xml::escape(&address.of(Path::new(PREVIEW)));
+    let previews = [canonical.with_extension("png"), PathBuf::from(PREVIEW)];
+    if let Some(preview) = previews.iter().find(|it| context.site.join(it).is_file()) {
+        let preview = xml::escape(&address.of(preview));
         meta("property", "og:image", &preview);
         meta("name", "twitter:card", "summary_large_image");
     }

@@ -18,7 +18,7 @@ pub(crate) fn with_module() -> Book {
         "[package]\nname = \"playground\"\nversion = \"0.1.0\"\nedition = \"2024\"\n",
     );
     book.write("chapters/playground/src/lib.rs", "");
-    book.write("book/theme/playground-main.js", "// The page's part.\n");
+    book.write("book/theme/live/board.js", "// The page's part.\n");
     program(&book, "bin/rustc", "echo \"$PWD\"");
     program(
         &book,
@@ -59,8 +59,8 @@ fn a_book_without_the_module_shows_a_sentence_and_names_no_files() {
     let book = Book::with_page(PAGE);
     book.run(&["build"]).assert_success();
     let html = book.read("target/book/page.html");
-    assert!(html.contains("<div class=\"live\">"), "{html}");
-    assert!(html.contains("has a live cluster here."), "{html}");
+    assert!(!html.contains("data-files"), "{html}");
+    assert!(html.contains("was built without its engine."), "{html}");
     assert!(html.contains("<p>After it.</p>"), "{html}");
 }
 
@@ -73,11 +73,11 @@ fn the_files_of_the_playground_are_in_a_folder_that_the_page_names() {
     let site = format!("target/book/{first}");
     assert_eq!(book.read(&format!("{site}/playground.wasm")), "module\n");
     assert_eq!(
-        book.read(&format!("{site}/playground-main.js")),
+        book.read(&format!("{site}/board.js")),
         "// The page's part.\n"
     );
     // The folder name must change, so that a browser cannot mix cached files with new ones.
-    book.write("book/theme/playground-main.js", "// Changed.\n");
+    book.write("book/theme/live/board.js", "// Changed.\n");
     build(&book).assert_success();
     assert_ne!(folder(&book), first);
 }
@@ -120,7 +120,7 @@ fn a_run_is_shown_as_a_diagram_with_its_link_and_its_caption() {
     book.run(&["build"]).assert_success();
     let html = book.read("target/book/page.html");
     for shown in [
-        &format!("<div class=\"live\" data-link=\"{LINK}\">"),
+        &format!(" data-link=\"{LINK}\">"),
         "<figcaption>Stop node 2.</figcaption>",
         "became leader at term 2",
     ] {
@@ -169,7 +169,7 @@ fn a_scene_is_played_for_print_even_without_the_module() {
     for shown in [
         "Scene: A &lt;b&gt; title.",
         "<b>Write to n1.</b> It is copied.",
-        "<b>3: x=1 (term 2)</b>",
+        "<b>2: x=1 (term 1)</b>",
     ] {
         assert!(html.contains(shown), "{shown} is missing in\n{html}");
     }
@@ -178,4 +178,18 @@ fn a_scene_is_played_for_print_even_without_the_module() {
         "book/src/page.md:3",
         "book/data/scene.toml: \"Write to n2\" is impossible. n2 is not a leader.",
     );
+}
+
+#[test]
+fn a_cover_page_has_a_closed_sidebar_and_a_description_without_its_board() {
+    let page = "<div class=\"cover\">\n\n# Page\n\nPlay.\n\n{{#playground}}\n\n</div>\n";
+    let book = Book::with_page(page);
+    book.run(&["build"]).assert_success();
+    let html = book.read("target/book/page.html");
+    assert!(
+        html.contains("name=\"description\" content=\"Play.\""),
+        "{html}"
+    );
+    let opens = "sidebar || 'visible'";
+    assert!(!html.contains(opens) && book.read("target/book/print.html").contains(opens));
 }

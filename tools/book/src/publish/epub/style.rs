@@ -11,6 +11,7 @@ use anyhow::{Context, Result};
 use regex::{Captures, Regex};
 use walkdir::WalkDir;
 
+use crate::playground;
 use crate::publish::Book;
 
 const BASE: &str = include_str!("base.css");
@@ -34,7 +35,12 @@ impl Style {
     pub(super) fn read(book: &Book<'_>) -> Result<Self> {
         let html = book.config.html_config().unwrap_or_default();
         let mut css = String::new();
-        for file in &html.additional_css {
+        // An EPUB has no live clusters.
+        for file in html
+            .additional_css
+            .iter()
+            .filter(|file| !file.starts_with(playground::THEME))
+        {
             let text = fs::read_to_string(book.root.join(file))
                 .with_context(|| format!("cannot read {}", file.display()))?;
             css.push_str(&in_light(&text));

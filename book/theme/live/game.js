@@ -1,0 +1,56 @@
+// The state of a scene or a puzzle: a list of moves, which the engine plays from the start each time.
+
+export class Game {
+    /** All moves, of which `position` are made. The others are ahead, for "Next". */
+    moves = [];
+    position = 0;
+    /** Whether the moves are the script's own steps, which come with explanations. */
+    isGuided = false;
+    /** The engine's `turns`, `frames` and `violation` at the position. */
+    result;
+    /** If the moves win the puzzle: the `position` where its rule matters, and the remarks `off` and `on`. */
+    contrast;
+
+    constructor(engine, script, isRuleOn) {
+        Object.assign(this, { engine, script, isRuleOn: isRuleOn || !script.puzzle });
+        this.steps = script.steps.map(([move]) => move);
+    }
+
+    get made() {
+        return this.moves.slice(0, this.position);
+    }
+
+    get frame() {
+        return this.result.frames.at(-1);
+    }
+
+    get isWon() {
+        return !this.isRuleOn && this.result.violation?.[0] === this.script.puzzle.flaw.breaks;
+    }
+
+    #ask(moves, flaw) {
+        return this.engine({ play: { board: this.script.board, moves, flaw } });
+    }
+
+    /** Goes to a position in a list of moves. If that fails, changes nothing and returns why. */
+    go(position, moves = this.moves) {
+        const flaw = this.script.puzzle?.flaw;
+        const result = this.#ask(moves.slice(0, position), this.isRuleOn ? undefined : flaw);
+        if (result.error) {
+            return result.error;
+        }
+        if (flaw && moves !== this.moves) {
+            const { turns = [] } = this.#ask(moves, flaw);
+            const at = turns.findIndex((turn) => turn.contrast);
+            this.contrast = at < 0 ? undefined : { position: at + 1, ...turns[at].contrast };
+        }
+        Object.assign(this, { moves, position, result, isGuided: moves === this.steps });
+        return undefined;
+    }
+
+    /** Goes to the end of these moves. If they are how a scene begins, its other steps remain ahead. */
+    play(moves) {
+        const followsScript = (this.isGuided || !this.script.puzzle) && moves.every((move, at) => move === this.steps[at]);
+        return this.go(moves.length, followsScript ? this.steps : moves);
+    }
+}

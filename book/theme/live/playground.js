@@ -1,0 +1,121 @@
+// A running cluster with all controls: the playground, and the runs that chapters let readers continue.
+
+import { forMessage, forNode, newSeed } from "./choices.js";
+import { button, html, keepingFocus, mount, reducedMotion, render, select } from "./dom.js";
+import { loadEngine } from "./engine.js";
+import { Events, ticks } from "./events.js";
+import { copyButton, remember } from "./links.js";
+import { Picture } from "./picture.js";
+import { Player } from "./player.js";
+
+const SPEEDS = [0.25, 0.5, 1, 2, 4];
+const SIZES = [1, 2, 3, 4, 5, 6, 7];
+
+const sharedRun = () => /^#(p\d+\..*)$/.exec(location.hash)?.[1];
+
+class Playground {
+    events = new Events();
+
+    constructor(place, engine, root) {
+        const { link } = place.dataset;
+        const picture = new Picture(
+            (id, anchor) => player.offer(picture.menu, anchor, `n${id}`, forNode(player.state.nodes[id - 1], player.state.groups)),
+            (message, anchor, about) => player.offer(picture.menu, anchor, about, forMessage(message)),
+        );
+        const keys = {
+            p: () => player.toggle(),
+            ArrowRight: () => player.step(),
+            ArrowLeft: () => player.back(),
+            w: () => player.ask({ act: { write: {} } }),
+            r: () => player.ask({ act: { read: {} } }),
+            u: () => player.ask({ undo: true }),
+            m: () => {
+                player.setPlaying(false);
+                picture.shortcut("m")();
+            },
+        };
+        Object.assign(this, { place, pictures: [picture] });
+        this.play = button("", keys.p, "main play");
+        this.back = button("Back", keys.ArrowLeft);
+        this.undo = button("Undo", keys.u);
+        this.replay = button("Play from the start", () => this.#replay());
+        this.add = button("Add node", () => player.ask({ act: { add: player.state.nodes.length + 1 } }));
+        this.size = select("Nodes", SIZES.map((it) => [it, it]), 3, () => this.#begin());
+        this.clock = html("span", "clock");
+        const speed = select("Speed", SPEEDS.map((it) => [it, `${it}×`]), 1, (value) => {
+            player.speed = Number(value);
+        });
+        this.element = mount(place, "Live cluster", [
+            picture.stage,
+            html("div", "actions", this.play, this.back, button("Step", keys.ArrowRight),
+                button("Write", keys.w), button("Read", keys.r), this.undo, this.clock),
+            picture.logs.element,
+            this.events.element,
+            html("div", "tools", speed.parentNode, !link && this.size.parentNode, this.add, this.replay,
+                button(link ? "Start over" : "New cluster", () => this.#begin(link)),
+                copyButton(() => {
+                    player.setPlaying(false);
+                    return new URL(`playground.html#${player.state.link}`, root);
+                })),
+        ], (key) => keys[key] ?? keys[key.toLowerCase()] ?? picture.shortcut(key));
+        const player = new Player(engine, this);
+        this.player = player;
+        this.#begin(link ?? sharedRun());
+        addEventListener("hashchange", () => !link && sharedRun() && this.#begin(sharedRun()));
+    }
+
+    /** Opens the run that `link` encodes, or a new cluster if the link is missing or invalid. */
+    #begin(link) {
+        const { player } = this;
+        player.isPlaying = false;
+        if (link && player.ask({ open: link })) {
+            return;
+        }
+        player.ask({ new: { nodes: Number(this.size.value), seed: newSeed() } });
+        player.setPlaying(!link && !reducedMotion.matches);
+        this.events.notify(link ? `This link does not work. ${this.refusal} Here is a new cluster instead.` : "");
+    }
+
+    #replay() {
+        const end = this.player.state.now;
+        this.player.pauseAnd({ seek: 0 });
+        this.player.setPlaying(true, end);
+    }
+
+    show(state, isJump) {
+        const { now, nodes, violation, told } = state;
+        const { isPlaying } = this.player;
+        if (Number(this.place.dataset.nodes) !== nodes.length) {
+            Object.assign(this.place.dataset, { nodes: nodes.length, rows: nodes.length });
+            this.size.value = nodes.length;
+        }
+        keepingFocus(this.element, () => {
+            this.pictures[0].show(state);
+            this.add.disabled = nodes.length >= SIZES.length;
+            this.undo.disabled = !state.undo;
+            this.back.disabled = this.replay.disabled = now === 0;
+            this.play.disabled = Boolean(violation);
+        });
+        render(this.play, isPlaying ? "Pause" : "Play");
+        render(this.clock, `Tick ${ticks(now)}`);
+        this.events.show(state, isJump, isPlaying);
+        this.events.notify(violation ? `At tick ${violation.at / 100}, the cluster violates ${violation.property}: ${violation.text}.` : "");
+        // An untouched cluster leaves the address alone, because that may name a section of the page.
+        const isWorthKeeping = isPlaying ? state.undo && told.length > 0 : now > 0 || sharedRun();
+        if (!this.place.dataset.link && isWorthKeeping) {
+            remember(state.link);
+        }
+    }
+
+    refuse(sentence) {
+        this.refusal = sentence;
+        if (this.player.state) {
+            this.player.setPlaying(false);
+        }
+        this.events.notify(sentence);
+    }
+}
+
+export async function open(place, { engine, root }) {
+    new Playground(place, await loadEngine(engine), root);
+}

@@ -1,0 +1,85 @@
+// Draws each live cluster when it is about to scroll into view.
+//
+// `cargo book` writes a `div.live` for each one, with a text for print. layout.css reserves the room.
+/* global path_to_root */
+(() => {
+    "use strict";
+
+    const MODULES = {
+        scene: "board.js",
+        puzzle: "board.js",
+        game: "board.js",
+        demo: "demo.js",
+        run: "playground.js",
+        playground: "playground.js",
+        comparison: "comparison.js",
+    };
+
+    const root = new URL(path_to_root || ".", document.baseURI);
+    const isFile = location.protocol === "file:";
+    const places = [...document.querySelectorAll(".live[data-files]")];
+    const waiting = new Set(places);
+    let unpacked;
+
+    /** Returns the URLs of a module and of the engine. */
+    async function locate(name, folder) {
+        if (!isFile) {
+            return [new URL(name, folder), new URL("playground.wasm", folder)];
+        }
+        unpacked ??= new Promise((onload, onerror) => {
+            const src = new URL("offline.js", folder);
+            document.head.append(Object.assign(document.createElement("script"), { src, onload, onerror }));
+        });
+        await unpacked;
+        return [window.playgroundOffline.address(name), window.playgroundOffline.engine];
+    }
+
+    function fail(place, textContent) {
+        waiting.delete(place);
+        place.classList.add("failed");
+        place.querySelector(".live-without")?.remove();
+        place.prepend(Object.assign(document.createElement("p"), { textContent, className: "live-without" }));
+    }
+
+    async function start(place) {
+        if (!waiting.delete(place)) {
+            return;
+        }
+        const folder = new URL(place.dataset.files, root);
+        try {
+            const [module, engine] = await locate(MODULES[place.dataset.kind], folder);
+            const { open } = await import(module);
+            await open(place, { engine, folder, root });
+            place.classList.add("ready");
+        } catch (error) {
+            console.warn(error);
+            // Browsers may cache a failed import until the page is reloaded.
+            fail(place, "The live cluster could not be loaded. Check your connection, then reload the page.");
+        }
+    }
+
+    const observer = new IntersectionObserver((changes) => {
+        changes.filter((it) => it.isIntersecting).forEach((it) => start(it.target));
+    }, { rootMargin: "400px" });
+
+    for (const place of places) {
+        if (!window.WebAssembly) {
+            fail(place, "The live cluster needs WebAssembly, which is not available in this browser.");
+        } else if (isFile && place.dataset.module) {
+            fail(place, "To compare this run with the original engine, read the book online or with "
+                + "\"cargo book\". The comparison does not work in a page opened as a file.");
+        }
+        observer.observe(place);
+    }
+
+    function followLink() {
+        if (/^#p\d+\./.test(location.hash) && document.querySelector(".with-cover .hero")) {
+            // Earlier releases had a playground on the front page, and its links lead here.
+            location.replace(new URL(`playground.html${location.hash}`, root));
+        } else if (/^#[bp]\d+\./.test(location.hash)) {
+            places.forEach(start);
+        }
+    }
+    addEventListener("hashchange", followLink);
+    followLink();
+})();
