@@ -145,16 +145,15 @@ export class Picture {
         })));
     }
 
-    /** Ada does the writing, and Ben the reading. Each shows the latest request. */
+    /** Ada writes, and Ben reads. Each shows the latest request, and the one before unless it is done. */
     #showClients(exchanges) {
         const own = [exchanges.filter((it) => it.writes !== null), exchanges.filter((it) => it.writes === null)];
         const latest = own.map((all) => all.at(-1));
-        const older = own.map((all) => all.slice(0, -1).filter((it) => it.pending).length);
-        latest.forEach((exchange, at) => render(this.#clients[at], [exchange, older], () => {
-            const [look, wish, status] = exchange ? speech(exchange) : ["idle", "", "a client"];
-            const bubble = html("span", `bubble ${look}`, html("b", {}, wish), status,
-                older[at] > 0 && html("span", {}, `+${older[at]} waiting`));
-            return exchange || at === 0 ? [html("b", "person", ["Ada", "Ben"][at]), bubble] : [];
+        own.forEach((all, at) => render(this.#clients[at], all.slice(-2), () => {
+            const shown = all.slice(-2).filter((it) => it === latest[at] || !it.response).map(speech);
+            const bubbles = (shown.length > 0 ? shown : [["idle", "", "a client"]])
+                .map(([look, wish, status]) => html("span", `bubble ${look}`, html("b", {}, wish), status));
+            return latest[at] || at === 0 ? [html("b", "person", ["Ada", "Ben"][at]), ...bubbles] : [];
         }));
         const asked = latest.map((it) => it?.pending && this.#layout.seats[it.node - 1]);
         render(this.#requests, asked, () => asked.map((seat, at) => {
