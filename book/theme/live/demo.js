@@ -13,37 +13,6 @@ const TIMEOUT = 150;
 /** Faster than the playground, because a visitor does not wait long for a new leader. */
 const SPEED = 1.4;
 
-const names = (nodes) => new Intl.ListFormat("en-GB").format(nodes.map((it) => `n${it.id}`));
-
-/** Says what matters about the cluster at this moment. */
-function summary({ nodes, groups, exchanges }, hasSlider) {
-    const running = (group) => group.map((id) => nodes[id - 1]).filter((it) => it.up);
-    const [side] = groups.map(running).sort((a, b) => b.length - a.length);
-    const [leader, candidates] = [leaderOf(side), side.filter((it) => it.role === "candidate")];
-    if (2 * side.length <= nodes.length) {
-        return `${side.length} of ${nodes.length} is no majority, so nothing can be decided. `
-            + "The cluster waits rather than risk a wrong answer.";
-    }
-    if (candidates.length > 0 && !leader) {
-        return `${names(candidates)} ${candidates.length > 1 ? "ask for votes at the same time" : "has waited long enough, and asks for votes"}.`;
-    }
-    if (!leader) {
-        const isSplit = side.every((it) => it.vote === it.id);
-        return isSplit ? "Each has voted for itself, so nobody won. They will try again."
-            : "Nobody hears from a leader. The first to time out will call an election.";
-    }
-    const last = exchanges.at(-1);
-    if (hasSlider) {
-        return `n${leader.id} has won term ${leader.term}.`;
-    }
-    if (last?.pending && last.node === leader.id) {
-        return `n${leader.id} copies x = ${last.writes} to the others. Ada waits until a majority has it.`;
-    }
-    return last?.response && leader.log.findLast((it) => it.text === `x=${last.writes}`)?.term === leader.term
-        ? `A majority has stored x = ${last.writes}, so n${leader.id} has told Ada that it is done.`
-        : `n${leader.id} leads now, and no confirmed write has been lost.`;
-}
-
 class Demo {
     constructor(place, engine) {
         const [{ title, hides, running }] = JSON.parse(place.dataset.scripts);
@@ -107,7 +76,7 @@ class Demo {
         render(this.restart, `Restart n${this.#firstDown()?.id}`);
         render(this.write, `Write x = ${state.exchanges.length + 1}`);
         render(this.pause, this.player.isPlaying ? "Pause" : "Play");
-        render(this.report, summary(state, this.running.slider));
+        render(this.report, state.summary);
     }
 
     /** The sentence stays until the summary changes. */

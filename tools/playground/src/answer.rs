@@ -5,7 +5,7 @@ use sim::{End, Exchange, FollowerView, Moment, NodeView, RequestView, Told};
 
 use crate::message::{self, Message};
 use crate::request::Request;
-use crate::{Game, Session, network};
+use crate::{Game, Session, network, summary};
 
 /// The state that the page shows.
 #[derive(Serialize)]
@@ -18,6 +18,7 @@ struct State {
     followers: Vec<FollowerView>,
     groups: network::Groups,
     told: Vec<Told>,
+    summary: Option<String>,
     requests: Vec<RequestView>,
     exchanges: Vec<Exchange>,
     violation: Option<Broken>,
@@ -89,6 +90,7 @@ fn state(session: &mut Session) -> State {
         followers: live.followers(),
         groups: network::groups(live),
         told: std::mem::take(&mut session.told),
+        summary: session.spread.map(|_| summary::of(live)),
         requests: live.requests(),
         exchanges: live.exchanges(),
         violation: match live.end() {

@@ -10,6 +10,7 @@
 //! | `board` | the turn-based scenes and puzzles of the tour |
 //! | `switches` | switches a rule off for a puzzle |
 //! | `message` | a message as the page draws it |
+//! | `summary` | a running cluster in one sentence |
 //! | `network` | partitions |
 //! | `request` | requests from the page |
 //! | `answer` | the state as JSON |
@@ -23,6 +24,7 @@ mod message;
 mod network;
 mod request;
 mod session;
+mod summary;
 mod switches;
 
 pub use answer::answer;

@@ -105,6 +105,8 @@ fn random_games_break_no_promise() {
         "heal",
         "deliver/1",
         "settle",
+        "settle",
+        "heal",
         "deliver A B 2",
         "drop A B 1",
         "hold A B 1",

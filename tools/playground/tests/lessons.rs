@@ -44,3 +44,21 @@ fn a_message_can_be_delivered_at_once_or_twice() {
         );
     }
 }
+
+#[test]
+fn the_summary_follows_a_write_and_two_crashes() {
+    let mut ask = lesson(1, 150);
+    for (act, wait, expected) in [
+        (json!({"timeout": 1}), 600, "n1 has won term 1"),
+        (json!({"write": {}}), 10, "Ada waits"),
+        (json!({"write": {}}), 300, "has stored x = 2"),
+        (json!({"stop": 1}), 100, "Without news"),
+        (json!({"timeout": 2}), 10, "n2 has waited"),
+        (json!({"heal": true}), 300, "n2 leads now"),
+        (json!({"stop": 3}), 10, "No majority"),
+    ] {
+        ask(json!({"act": act}));
+        let summary = ask(json!({"advance": wait}))["summary"].to_string();
+        assert!(summary.contains(expected), "after {act}: {summary}");
+    }
+}

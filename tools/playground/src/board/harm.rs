@@ -26,9 +26,12 @@ impl Remark {
         Remark { text, marks }
     }
 
-    pub(super) fn mark(mut self, node: u64, index: Option<u64>, note: &str) -> Self {
-        let note = note.to_owned();
-        self.marks.push(Mark { node, index, note });
+    pub(super) fn mark(mut self, node: u64, index: Option<u64>, words: &str) -> Self {
+        self.marks.push(Mark {
+            node,
+            index,
+            note: words.to_owned(),
+        });
         self
     }
 }

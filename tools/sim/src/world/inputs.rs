@@ -56,6 +56,7 @@ impl World<'_> {
             return Ok(());
         }
         let next = server.settings.tick;
+        self.spread_timeout(id);
         self.queue.at(self.now + next, Happening::Tick(id, start));
         let takes_part = self.members.as_ref().is_none_or(|ids| ids.contains(&id));
         if takes_part {
@@ -95,10 +96,6 @@ impl World<'_> {
         };
         if let Some(watch) = &mut self.watch {
             watch.takes(id, &input);
-            // The engine has no setting for the spread, so a lesson's timer overrides its own.
-            if server.spread.is_some() {
-                node.set_election_timeout(watch.timers[place(id)].timeout);
-            }
         }
         self.recorder.is_tick = matches!(input, Input::Tick);
         let is_answer = matches!(&input, Input::Message { message, .. }

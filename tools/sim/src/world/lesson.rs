@@ -1,13 +1,24 @@
 //! Runs for the book's tour. They can do things that a plan cannot express, so they have no link.
 
-use raft_kernel::ConfState;
+use raft_kernel::{ConfState, NodeId};
 
+use super::World;
 use super::disk::Disk;
 use super::live::{Live, watched};
 use super::queue::Happening;
-use crate::check::Violation;
+use crate::check::{Violation, place};
 use crate::plan::{Moment, Plan};
 use crate::run::RunOptions;
+
+impl World<'_> {
+    /// The engine has no setting for the spread, so in a lesson our timer overrides its own.
+    pub(super) fn spread_timeout(&mut self, id: NodeId) {
+        let server = &mut self.servers[place(id)];
+        if let (Some(_), Some(node), Some(watch)) = (server.spread, &mut server.node, &self.watch) {
+            node.set_election_timeout(watch.timers[place(id)].timeout);
+        }
+    }
+}
 
 impl Live {
     /// Starts a cluster in term 0 with empty logs, so that its numbers are those of the paper. All
