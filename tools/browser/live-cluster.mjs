@@ -1,4 +1,4 @@
-// Takes the README's picture, which is also the preview of the page of puzzles: figure 8, just won.
+// Takes the link previews: the front page, and figure 8 just won, which the README also shows.
 //
 //     cargo book build && node live-cluster.mjs
 
@@ -16,10 +16,20 @@ const STYLE = `
     .arcade > .live { --height: 530px !important }
     .cluster { font-size: 20px; border-bottom: 0 }`;
 
+const FRONT_STYLE = `
+    .left-buttons, .right-buttons, .hero ~ *, .cluster :is(.report, .actions > :not(.main)) { visibility: hidden }
+    .hero { padding-inline: 30px }
+    .hero > .live { --height: 510px !important }`;
+
 const site = await serve(inRepository('target/book'));
 const browser = await launch();
 try {
     const page = await browser.newPage({ viewport: { width: 1200, height: 630 }, reducedMotion: 'reduce' });
+    await page.goto(site.address);
+    await page.locator('.live.ready').waitFor();
+    await page.addStyleTag({ content: FRONT_STYLE });
+    await page.screenshot({ path: inRepository('book/src/social-preview.png') });
+
     await page.goto(`${site.address}break-raft.html#b1.figure-8.off.0`);
     await page.getByRole('button', { name: 'Solution' }).click();
     await page.getByRole('slider').press('End');

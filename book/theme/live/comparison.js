@@ -89,6 +89,9 @@ class Comparison {
         const other = sides[1].violation;
         this.refuse(violation ? `The changed engine violates ${violation.property} at tick ${violation.at / TICK}: ${violation.text}` : "");
         this.events[1].notify(violation ? `The original engine ${other ? `violates ${other.property}` : "passes all checks up to this point"}.` : "");
+        if (violation) {
+            this.events[0].element.firstChild.scrollIntoView({ block: "nearest" });
+        }
     }
 
     refuse(sentence) {

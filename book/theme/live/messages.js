@@ -50,7 +50,7 @@ export class Messages {
     #create(message, shows, layout) {
         const { parts, tone, description } = card(message, shows);
         const look = `${tone} ${classes({ lost: message.lost, held: message.held })}`;
-        const element = html("button", { type: "button", class: `message ${look}`, "aria-label": description }, ...parts);
+        const element = html("button", { type: "button", class: `message ${look}`, title: description }, ...parts);
         const [from, to] = [message.from, message.to].map((id) => layout.seats[id - 1]);
         const item = { message, element, from, to, layout };
         element.onclick = () => this.onPress(item.message, element, description);

@@ -41,7 +41,7 @@ fn the_page_of_a_lab_names_the_module_and_the_run() {
     build(&book).assert_success();
     let html = book.read("target/book/labs/07-two-leaders.html");
     let shown = "data-module=\"lab-07.wasm\" data-link=\"p1.AAAA\" data-first=\"130\" \
-                 data-last=\"1205\"></div>";
+                 data-last=\"1205\" data-kind=\"comparison\"";
     assert!(html.contains(shown), "{html}");
     assert!(html.contains("<p>After it.</p>"), "{html}");
     let (_, files) = html.split_once("data-files=\"").expect("the files");
