@@ -4,7 +4,7 @@ import { animate, pause } from "./animation.js";
 import { keepingFocus, reducedMotion } from "./dom.js";
 import { loadEngine } from "./engine.js";
 import { Game } from "./game.js";
-import { decodeGame, encodeGame, remember } from "./links.js";
+import { decodeGame, encodeGame, isFirstVisit, remember } from "./links.js";
 import { otherSides } from "./menu.js";
 import { Panel } from "./panel.js";
 import { Picture } from "./picture.js";
@@ -33,6 +33,8 @@ class Board {
     /** The index of the frame on the screen, or -1 while the state before the move is still there. */
     #frame = 0;
     #hints = 0;
+    /** The game for each script, so that a look at another puzzle loses nothing. */
+    #games = new Map();
 
     constructor(place, engine, root) {
         Object.assign(this, { place, engine, root, scripts: scriptsOf(place) });
@@ -47,27 +49,34 @@ class Board {
             undo: () => this.#undo(),
             pause: () => this.#freeze(this.#frame),
             hint: () => this.#hint(),
-            solution: () => this.#setRule(false, 0, this.game.steps),
+            solution: () => {
+                // The browser's "Back" returns to the reader's own moves.
+                if (!this.game.isGuided && this.game.position > 0) {
+                    history.pushState(null, "");
+                }
+                this.#setRule(false, 0, this.game.steps);
+            },
             replay: () => this.#replay(),
             toggleRule: () => this.#setRule(!this.game.isRuleOn),
-            choose: (script) => this.#restart(script),
-            restart: () => this.#restart(this.game.script),
-            nextPuzzle: () => this.#restart(scripts[(scripts.indexOf(this.game.script) + 1) % scripts.length]),
+            choose: (script) => this.#switchTo(script),
+            restart: () => this.#switchTo(this.game.script, null),
+            nextPuzzle: () => this.#switchTo(scripts[(scripts.indexOf(this.game.script) + 1) % scripts.length]),
             address: () => new URL(`${location.pathname}#${this.#fragment()}`, location.href),
         });
         this.#choose(this.isArcade && this.scripts.find((it) => !isSolved(it)) || this.scripts[0]);
-        this.#openLink();
+        this.#openLink(isFirstVisit);
         addEventListener("hashchange", () => this.#openLink());
     }
 
     #fragment = () => encodeGame({ name: this.game.script.name, isRuleOn: this.game.isRuleOn, moves: this.game.made });
 
-    #choose(script) {
-        this.game = new Game(this.engine, this.isScene && script.puzzle ? Object.assign(script, { hides: [] }) : script, this.isScene);
+    #choose(script, resumed) {
+        this.game = resumed ?? new Game(this.engine, script, this.isScene);
+        this.#games.set(script, this.game);
         this.picture.hides = [...script.hides, !script.indexes && "progress"];
         this.#hints = 0;
         this.panel.slow.checked = false;
-        const error = this.game.go(0, this.isScene ? this.game.steps : []);
+        const error = !resumed && this.game.go(0, this.isScene ? this.game.steps : []);
         if (error) {
             this.panel.element.remove();
             throw new Error(error);
@@ -75,12 +84,13 @@ class Board {
         this.#finish();
     }
 
-    #restart(script) {
-        this.#jump(() => this.#choose(script));
+    #switchTo(script, resumed = this.#games.get(script)) {
+        this.#finish();
+        this.#jump(() => this.#choose(script, resumed));
         this.panel.task.scrollIntoView({ block: "nearest" });
     }
 
-    #openLink() {
+    #openLink(scrolls = true) {
         const link = decodeGame(location.hash.slice(1));
         const isNamed = (script) => script.name === link?.name;
         const boards = [...document.querySelectorAll(".live[data-scripts]:not([data-kind=demo])")];
@@ -95,7 +105,7 @@ class Board {
             this.#choose(this.game.script);
         }
         this.#finish();
-        if (!this.isArcade) {
+        if (scrolls && !this.isArcade) {
             this.panel.element.scrollIntoView();
         }
         if (error) {
@@ -136,13 +146,8 @@ class Board {
     #make(move) {
         const { game } = this;
         const waits = this.panel.slow.checked && !/^settle|\//.test(move);
-        this.#forward(() => {
-            const error = game.play([...game.made, waits ? `${move}/0` : move]);
-            if (game.isWon && !game.isGuided) {
-                markSolved(game.script);
-            }
-            return error;
-        });
+        game.isOwn = true;
+        this.#forward(() => game.play([...game.made, waits ? `${move}/0` : move]));
     }
 
     /** Undo forgets the reader's own last move, but only steps back in a solution or a replay. */
@@ -222,6 +227,9 @@ class Board {
 
     #show(at) {
         this.#frame = at;
+        if (this.game.isWon && this.game.isOwn && !this.game.isGuided) {
+            markSolved(this.game.script);
+        }
         this.panel.show(this.game, at);
     }
 }

@@ -6,6 +6,8 @@ export class Game {
     position = 0;
     /** Whether the moves are the script's own steps, which come with explanations. */
     isGuided = false;
+    /** Whether the reader has made a move, and has not just opened a link. */
+    isOwn = false;
     /** The engine's `turns`, `frames` and `violation` at the position. */
     result;
     /** If the moves win the puzzle: the `position` where its rule matters, and the remarks `off` and `on`. */

@@ -29,6 +29,9 @@ export function decodeGame(fragment) {
     return isSound ? { name, isRuleOn: rule === "on", moves } : { name, error: "This link is incomplete or damaged." };
 }
 
+/** After a reload or "Back", the browser restores the reading position, which a link must not disturb. */
+export const isFirstVisit = performance.getEntriesByType("navigation")[0]?.type === "navigate";
+
 /** Puts a fragment into the address bar, so that a reload loses nothing. */
 export function remember(fragment) {
     try {

@@ -2,6 +2,9 @@
 
 import { button, html } from "./dom.js";
 
+/** The height of mdBook's bar, in pixels. */
+const MENU_BAR = 52;
+
 /** Returns a label and one member for each side of a partition that a node could move to. */
 export const otherSides = (groups, id) => groups.filter((group) => !group.includes(id))
     .map((group) => [`Move to the side of n${group.join(", n")}`, group[0]]);
@@ -30,8 +33,11 @@ export class Menu {
         const { offsetWidth: width, offsetHeight: height } = element;
         const x = box.right + width <= stage.right ? box.right + 8 : box.left - width - 8;
         const y = Math.min(box.top + (box.height - height) / 2, innerHeight - height);
+        // Never cover the anchor: a second tap on it would choose an item.
+        const isBelow = box.bottom + height <= innerHeight || box.top - height < MENU_BAR;
+        const top = x + 8 < stage.left ? (isBelow ? box.bottom : box.top - height) : Math.max(y, MENU_BAR);
         element.style.left = `${Math.max(Math.min(x - stage.left, stage.width - width), 0)}px`;
-        element.style.top = `${Math.max(Math.min(y - stage.top, stage.height - height), 0)}px`;
+        element.style.top = `${top - stage.top}px`;
         buttons[0].focus({ preventScroll: true });
     }
 

@@ -51,6 +51,7 @@ export class Messages {
         const { parts, tone, description } = card(message, shows);
         const look = `${tone} ${classes({ lost: message.lost, held: message.held })}`;
         const element = html("button", { type: "button", class: `message ${look}`, title: description }, ...parts);
+        element.dataset.way = `n${message.from} to n${message.to}`;
         const [from, to] = [message.from, message.to].map((id) => layout.seats[id - 1]);
         const item = { message, element, from, to, layout };
         element.onclick = () => this.onPress(item.message, element, description);

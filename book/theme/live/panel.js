@@ -74,7 +74,8 @@ export class Panel {
             this.switch.setAttribute("aria-checked", isRuleOn);
             render(this.rule, [title, isRuleOn], () => [
                 html("b", {}, isRuleOn ? "Rule on: " : "Rule off: "),
-                `${puzzle.rule} `,
+                html(isRuleOn ? "span" : "s", {}, puzzle.rule),
+                " ",
                 this.isArcade && html("a", { href: new URL(puzzle.lesson, this.root) }, "Learn why"),
             ]);
             render(this.score, [title, scripts.map(isSolved)], () => scoreboard(scripts, script, this.on.choose));
@@ -85,14 +86,15 @@ export class Panel {
         const { position, moves, frame, script, isWon, isRuleOn, isGuided, contrast } = game;
         const { replay, next, deliver, undo, heal, hint, onward } = this.buttons;
         const isReplay = Boolean(isRuleOn && contrast);
+        const isOver = Boolean(frame.harm) && isLast;
         const isManual = script.board.stepwise || this.slow.checked;
         const canDeliver = !frame.harm && frame.messages.some((it) => !it.held);
         replay.hidden = !(isWon && isLast);
         // "Next" stays after the last step, so that one press too many does not hit another button.
         next.disabled = position === moves.length;
-        next.hidden = Boolean(frame.harm) || (next.disabled && !isGuided && !isReplay);
+        next.hidden = isOver || (next.disabled && !isGuided && !isReplay);
         render(next, next.disabled ? "That is all" : `Next (${position + 1} of ${moves.length})`);
-        deliver.hidden = Boolean(frame.harm) || !next.disabled || !(canDeliver || (next.hidden && isManual));
+        deliver.hidden = isOver || !next.disabled || !(canDeliver || (next.hidden && isManual));
         deliver.disabled = this.settle.disabled = !canDeliver;
         deliver.classList.toggle("main", canDeliver);
         this.settle.hidden = !isManual;

@@ -4,7 +4,7 @@ import { forMessage, forNode, newSeed } from "./choices.js";
 import { button, html, keepingFocus, mount, reducedMotion, render, select } from "./dom.js";
 import { loadEngine } from "./engine.js";
 import { Events, ticks } from "./events.js";
-import { copyButton, remember } from "./links.js";
+import { copyButton, isFirstVisit, remember } from "./links.js";
 import { Picture } from "./picture.js";
 import { Player } from "./player.js";
 
@@ -61,6 +61,10 @@ class Playground {
         const player = new Player(engine, this);
         this.player = player;
         this.#begin(link ?? sharedRun());
+        if (!link && sharedRun()) {
+            this.play.focus({ preventScroll: true });
+            isFirstVisit && this.element.scrollIntoView({ block: "nearest" });
+        }
         addEventListener("hashchange", () => !link && sharedRun() && this.#begin(sharedRun()));
     }
 
@@ -99,7 +103,9 @@ class Playground {
         render(this.play, isPlaying ? "Pause" : "Play");
         render(this.clock, `Tick ${ticks(now)}`);
         this.events.show(state, isJump, isPlaying);
-        this.events.notify(violation ? `At tick ${violation.at / 100}, the cluster violates ${violation.property}: ${violation.text}.` : "");
+        if (isJump || told.length > 0) {
+            this.events.notify(violation ? `At tick ${violation.at / 100}, the cluster violates ${violation.property}: ${violation.text}.` : "");
+        }
         // An untouched cluster leaves the address alone, because that may name a section of the page.
         const isWorthKeeping = isPlaying ? state.undo && told.length > 0 : now > 0 || sharedRun();
         if (!this.place.dataset.link && isWorthKeeping) {
@@ -109,9 +115,6 @@ class Playground {
 
     refuse(sentence) {
         this.refusal = sentence;
-        if (this.player.state) {
-            this.player.setPlaying(false);
-        }
         this.events.notify(sentence);
     }
 }

@@ -102,8 +102,16 @@ fn false_match(nodes: &[NodeView]) -> Option<Remark> {
             name(own),
             name(theirs)
         ));
-        let remark = remark.mark(one.id, Some(own.index), &format!("has {}", own.text));
-        Some(remark.mark(other.id, Some(own.index), &format!("has {}", theirs.text)))
+        let remark = remark.mark(
+            one.id,
+            Some(own.index),
+            &format!("entry {}: {}", own.index, own.text),
+        );
+        Some(remark.mark(
+            other.id,
+            Some(own.index),
+            &format!("entry {}: {}", own.index, theirs.text),
+        ))
     })
 }
 
