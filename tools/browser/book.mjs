@@ -3,15 +3,13 @@
 import { readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import * as beside from './checks/beside.mjs';
-import * as boards from './checks/boards.mjs';
-import * as comparison from './checks/comparison.mjs';
 import * as keyboard from './checks/keyboard.mjs';
 import * as listings from './checks/listings.mjs';
 import * as pages from './checks/page.mjs';
 import * as plain from './checks/plain.mjs';
-import * as playground from './checks/playground.mjs';
 import * as search from './checks/search.mjs';
 import * as tour from './checks/tour.mjs';
+import * as live from './live/jobs.mjs';
 import { THEMES, WIDTHS } from './views.mjs';
 
 /**
@@ -76,15 +74,10 @@ export function jobs(folder, address, wanted, found, loaded, only = []) {
         list.push(({ browser }) => beside.download(browser, address, phone, found));
         list.push(({ browser }) => listings.check(browser, address, found));
         list.push(({ browser }) => search.checkResults(browser, address, desk, found));
-        if (playground.isIn(folder)) {
-            list.push(...playground.jobs(address, found));
-            list.push(...playground.runJobs(address, playground.withRun(folder, names), found));
-        }
     }
-    list.push(...boards.jobs(folder, address, names, found));
     if (wanted === '' || wanted === 'tour') {
         list.push(...tour.jobs(address, all, found));
     }
-    list.push(...comparison.jobs(folder, address, all, found));
+    list.push(...live.jobs(folder, address, all, names, found));
     return { list, names, diagrams };
 }

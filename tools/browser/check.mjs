@@ -78,7 +78,7 @@ async function main() {
         const kib = (bytes) => `${Math.ceil(bytes / 1024)} KiB`;
         console.log(
             `${names.length} pages in ${COUNT} views, ${diagrams.length} of them with `
-            + `diagrams, in ${seconds} s. Largest initial load, excluding fonts: `
+            + `diagrams, in ${seconds} s. Largest initial load, excluding fonts and live clusters: `
             + `${kib(largest.bytes)} of ${kib(MOST_BYTES)} (${largest.name}).`,
         );
         const noun = findings.count === 1 ? 'finding' : 'findings';

@@ -133,10 +133,10 @@ export function badPictures() {
     return found;
 }
 
-/** The uncompressed size of the page and its resources, cached or not, excluding fonts. */
+/** The uncompressed size of the page and its resources, cached or not, excluding fonts and live clusters. */
 export function bytesLoaded() {
     return [...performance.getEntriesByType('navigation'), ...performance.getEntriesByType('resource')]
-        .filter(({ name }) => !name.endsWith('.woff2'))
+        .filter(({ name }) => !name.endsWith('.woff2') && !/\/playground-\w+\//.test(name))
         .reduce((sum, { decodedBodySize }) => sum + decodedBodySize, 0);
 }
 

@@ -4,11 +4,12 @@
 import { SCOPES, accessibilityFaults, colourFaults } from './accessibility.mjs';
 import { badPictures, bytesLoaded, lostMenuBar, partsOutside, settled } from './in-page.mjs';
 import { step } from './stepper.mjs';
+import { drawAll } from '../live/cluster.mjs';
 import { WIDTHS, nameOf } from '../views.mjs';
 
 /**
- * The size budget for a page's initial load, excluding fonts. Sizes are uncompressed; a server that
- * compresses responses transfers far less.
+ * The size budget for a page's initial load, excluding fonts and the live clusters' folder.
+ * Sizes are uncompressed; a server that compresses responses transfers far less.
  */
 export const MOST_BYTES = 500 * 1024;
 
@@ -57,6 +58,7 @@ export async function check(windows, address, path, { width, themes, brief = fal
         const page = await windows.page(opened);
         const faults = listen(page, new URL(address).origin);
         await page.goto(address + path, { waitUntil: 'load' });
+        await drawAll(page);
         await page.evaluate(settled);
         const bytes = await page.evaluate(bytesLoaded);
         if (bytes > MOST_BYTES) {

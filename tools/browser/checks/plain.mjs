@@ -19,8 +19,11 @@ export async function check(browser, address, path, found) {
         if (!await page.locator('main h1').first().isVisible()) {
             tell('the title is not visible');
         }
+        if (await page.locator('.live-without:not(:visible)').count() > 0) {
+            tell('a live cluster is not replaced by its text');
+        }
         // Diagrams of runs that the reader can continue start out collapsed.
-        for (const summary of await page.locator('.live > details > summary').all()) {
+        for (const summary of await page.locator('.live + details > summary').all()) {
             await summary.click();
         }
         for (const figure of await page.locator('figure.stepper').all()) {

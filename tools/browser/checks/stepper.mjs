@@ -12,7 +12,7 @@ import { drawn, placeOf } from './in-page.mjs';
 export async function step(page, found, { brief = false } = {}) {
     const figures = page.locator('figure.stepper');
     // Diagrams of runs that the reader can continue start out collapsed.
-    await page.locator('.live > details').evaluateAll((all) => all.forEach((it) => (it.open = true)));
+    await page.locator('.live + details').evaluateAll((all) => all.forEach((it) => (it.open = true)));
     for (let index = 0; index < await figures.count(); index += 1) {
         const tell = (fault) => found(`diagram ${index + 1}: ${fault}`);
         try {

@@ -1,6 +1,8 @@
-// Checks what surrounds the tour's text: predictions, the lecture, the handout and the search.
+// Checks what surrounds the tour's text: predictions, first boards, the lecture, the handout and the search.
 
 import assert from 'node:assert/strict';
+import { settled } from './in-page.mjs';
+import { LAPTOP, PHONE } from '../live/screens.mjs';
 import { close, nameOf, open } from '../views.mjs';
 
 const VIEW = { width: 1920, theme: 'light' };
@@ -54,17 +56,33 @@ async function predictions(page, address, names) {
     }
 }
 
+async function openings(page, address, names) {
+    // The phone comes last, because mdBook may remember that the sidebar was closed.
+    for (const { width, height } of [LAPTOP, PHONE]) {
+        await page.setViewportSize({ width, height });
+        for (const name of names) {
+            await page.goto(address + name);
+            await page.evaluate(settled);
+            const top = await page.evaluate(() => document.querySelector('.live')?.getBoundingClientRect().top);
+            assert.ok(top < 2 * height, `${name} has no board on its first two screens of ${width}x${height}`);
+        }
+    }
+}
+
 /** Plays a scene, or a puzzle's solution and its replay, with the right arrow key. */
-async function playOnStage(page, place) {
-    const { title, steps, puzzle } = JSON.parse(await place.getAttribute('data-script'));
+async function playOnStage(page, place, tell) {
+    const [{ title, steps, puzzle }] = JSON.parse(await place.getAttribute('data-scripts'));
     const read = async () => {
         const [text, fits] = await place.locator('.report[aria-busy=false]')
-            .evaluate((it) => [it.textContent, it.scrollHeight <= it.clientHeight]);
-        assert.ok(fits, `"${title}" clips its narration: ${text}`);
+            .evaluate((it) => [it.textContent, [it, it.closest('main')].every((box) => box.scrollHeight <= box.clientHeight)]);
+        if (!fits) {
+            tell(new Error(`"${title}" clips its narration: ${text}`));
+        }
         return text;
     };
+    await read();
     if (puzzle) {
-        await place.getByRole('button', { name: 'Watch a solution' }).press('Enter');
+        await place.getByRole('button', { name: 'Solution' }).press('Enter');
     }
     for (const [move, why] of steps) {
         await page.keyboard.press('ArrowRight');
@@ -72,13 +90,13 @@ async function playOnStage(page, place) {
     }
     if (puzzle) {
         await place.getByRole('button', { name: 'Replay with the rule on' }).press('Enter');
-        await place.getByText('The rule steps in here.').waitFor();
+        await place.getByText('The rule changes move').waitFor();
         await read();
     }
     await page.keyboard.press(puzzle ? 's' : 'ArrowRight');
 }
 
-async function lecture(page, address, names) {
+async function lecture(page, address, names, tell) {
     await page.goto(address + names[0]);
     await page.getByRole('button', { name: 'Show as a lecture' }).click();
     await page.waitForFunction(() => document.fullscreenElement);
@@ -90,14 +108,16 @@ async function lecture(page, address, names) {
         const steps = Number((await counter.textContent()).split('/')[1]);
         for (let step = 1; step <= steps; step += 1) {
             assert.equal(await counter.textContent(), `${step} / ${steps}`, `${name} skips a step`);
-            await frame.locator('.on-stage .live-start').waitFor({ state: 'hidden' });
+            await frame.locator('.on-stage[data-files]:not(.ready)').waitFor({ state: 'hidden' });
             const fits = await frame.locator('main').evaluate((main) => {
                 main.querySelector('.predict.on-stage li:last-child button')?.click();
                 return main.scrollHeight <= main.clientHeight;
             });
-            assert.ok(fits, `step ${step} of ${name} does not fit on the screen`);
-            const place = frame.locator('.on-stage[data-board]');
-            await (await place.count() > 0 ? playOnStage(page, place) : page.keyboard.press('ArrowRight'));
+            if (!fits) {
+                tell(new Error(`step ${step} of ${name} does not fit on the screen`));
+            }
+            const place = frame.locator('.on-stage.ready:not([data-kind=demo])');
+            await (await place.count() > 0 ? playOnStage(page, place, tell) : page.keyboard.press('ArrowRight'));
         }
     }
     const [notes] = await Promise.all([page.waitForEvent('popup'), page.keyboard.press('n')]);
@@ -135,7 +155,7 @@ async function search(page, address) {
 /** The jobs for the tour. `all` lists pages in the book's order, including all of the tour's. */
 export function jobs(address, all, found) {
     const names = all.filter((name) => name.startsWith('tour/') && name !== QUESTIONS);
-    return [predictions, lecture, handout, search].map((check) => async ({ browser }) => {
+    return [lecture, predictions, openings, handout, search].map((check) => async ({ browser }) => {
         const context = await open(browser, VIEW, { viewport: { width: VIEW.width, height: 1080 } });
         const tell = (error) => (
             found(`the tour's ${check.name}`, nameOf(VIEW), error.message.split('\n')[0])
@@ -143,7 +163,7 @@ export function jobs(address, all, found) {
         try {
             const page = await context.newPage();
             page.on('pageerror', tell);
-            await check(page, address, names);
+            await check(page, address, names, tell);
         } catch (error) {
             tell(error);
         } finally {

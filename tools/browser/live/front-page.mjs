@@ -1,0 +1,58 @@
+// Checks what a visitor meets on arrival.
+
+import assert from 'node:assert/strict';
+import { gzipSync } from 'node:zlib';
+import { placeOf, settled } from '../checks/in-page.mjs';
+import { ARCADE } from './answers.mjs';
+import { passUntil } from './clock.mjs';
+import { Cluster } from './cluster.mjs';
+import { LAPTOP, moving, PHONE } from './screens.mjs';
+
+const MOST_KB = 700;
+
+async function crashTheLeader(visit) {
+    const { page, screen } = visit;
+    await page.locator('.live.ready').evaluate(() => document.fonts.ready);
+    const crash = page.getByRole('button', { name: 'Crash the leader' });
+    const { y, height } = await crash.boundingBox();
+    const { fault } = await crash.evaluate(placeOf);
+    assert.ok(!fault && y + height <= screen.height, `"Crash the leader" is not on the first screen: it ${fault ?? `ends at ${y + height}`}`);
+    const cluster = await Cluster.open(visit);
+    await passUntil(cluster.find('.bubble.yes', 'x = 1'), 'the cluster does not run by itself');
+    const leader = await cluster.nodes('leader');
+    await cluster.press(crash);
+    assert.equal(await cluster.nodes('down'), leader, 'the leader does not crash');
+    await passUntil(cluster.find('.node.leader'), 'no new leader is elected');
+    await cluster.press('Write x = 2');
+    await passUntil(cluster.find('.bubble.yes', 'x = 2'), 'the new leader confirms no write');
+    await cluster.press(`Restart ${leader}`);
+    await passUntil(cluster.find('.disc', `${leader} follower x = 2`), 'the old leader does not catch up');
+}
+
+async function closeTheSidebar({ page }) {
+    await page.evaluate(settled);
+    const box = await page.locator('#mdbook-sidebar').boundingBox();
+    assert.ok(!box || box.x + box.width <= 0, 'the sidebar starts open');
+}
+
+/** Every visit also reports requests to other hosts. */
+async function weigh(visit) {
+    const { page } = visit;
+    await Cluster.open(visit);
+    await page.evaluate(settled);
+    let kb = 0;
+    for (const url of visit.requests.filter((it) => new URL(it).origin === new URL(page.url()).origin)) {
+        kb += gzipSync(await (await page.request.get(url)).body()).length / 1000;
+    }
+    const figure = `The front page loads ${Math.ceil(kb)} KB of ${MOST_KB} KB with gzip, including the engine and fonts.`;
+    assert.ok(kb < MOST_KB, figure);
+    console.log(figure);
+}
+
+export const checks = () => [
+    ['index.html', moving(LAPTOP), crashTheLeader],
+    // This is what the browser's own bars leave of a phone's screen.
+    ['index.html', moving({ ...PHONE, height: 664 }), crashTheLeader],
+    ['index.html', LAPTOP, weigh],
+    ...['index.html', ARCADE].map((name) => [name, LAPTOP, closeTheSidebar]),
+];

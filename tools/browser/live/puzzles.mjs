@@ -1,0 +1,93 @@
+// Plays "Break Raft". Moves are entered as a reader would, so the menus must offer each of them.
+
+import assert from 'node:assert/strict';
+import { ANSWERS, ARCADE, DETOURS } from './answers.mjs';
+import { pass } from './clock.mjs';
+import { Cluster } from './cluster.mjs';
+import { checkLegibility, checkSizes } from './legibility.mjs';
+import { KEYBOARD, LAPTOP, moving, NARROW } from './screens.mjs';
+
+const pick = (board, puzzle) => board.press(board.find('.score button').nth(puzzle - 1));
+
+export async function expectWin(board, { harm, marked, entries = 0 }) {
+    await board.shows('Broken in');
+    await board.shows(harm, '.verdict > p');
+    assert.equal(await board.nodes('marked:has(.note:visible)'), marked, `the picture does not mark ${marked}: ${harm}`);
+    assert.equal(await board.find('.logs .marked:visible').count(), entries, `the logs do not mark ${entries} entries: ${harm}`);
+}
+
+async function expectContrast(board, { replay: [move, off, on] }) {
+    await board.shows(`The rule changes move ${move}.Rule off: ${off}Rule on: ${on}`);
+    await board.shows('Rule on:', '.switch');
+    assert.equal(await board.find('[type=range]').inputValue(), String(move), `the replay does not stop at move ${move}`);
+}
+
+async function solveAll(visit) {
+    const board = await Cluster.open(visit);
+    await pick(board, 1);
+    for (const [at, answer] of ANSWERS.entries()) {
+        const { steps, puzzle } = board.scripts[at];
+        // axe is slow, and the third puzzle has every kind of mark.
+        const inspect = at === 2 ? checkLegibility : checkSizes;
+        await board.shows(puzzle.goal, '.goal');
+        await board.shows(`Rule off: ${puzzle.rule}`, '.switch');
+        await board.make(...steps.map(([move]) => move));
+        await expectWin(board, answer);
+        await board.shows(`${at + 1} of 7 solved`, '.score');
+        await inspect(visit);
+        await board.press('Replay with the rule on');
+        await expectContrast(board, answer);
+        await inspect(visit);
+        await board.follow();
+        await board.shows(answer.replay[0] < steps.length ? 'No harm done.' : 'The rule changes');
+        await board.press('Next puzzle');
+    }
+}
+
+async function takeDetours(visit) {
+    const board = await Cluster.open(visit);
+    for (const detour of DETOURS) {
+        await pick(board, detour.puzzle);
+        await board.make(...detour.moves.split(', '));
+        if (detour.report) {
+            await board.shows(detour.report);
+        } else {
+            await expectWin(board, detour);
+            await board.press('Replay with the rule on');
+            await expectContrast(board, detour);
+        }
+    }
+    await board.shows('2 of 7 solved', '.score');
+}
+
+async function keepTheScore(visit) {
+    const board = await Cluster.open(visit);
+    await board.press('Solution');
+    await board.follow();
+    await expectWin(board, ANSWERS[0]);
+    await board.shows('0 of 7 solved', '.score');
+    await pick(board, 2);
+    await board.make(...board.scripts[1].steps.map(([move]) => move));
+    await pick(board, 3);
+    await visit.page.reload();
+    await Cluster.open(visit);
+    await board.shows('1 of 7 solved', '.score');
+}
+
+async function animateAReplay(visit) {
+    const board = await Cluster.open(visit);
+    await board.make(...board.scripts[0].steps.map(([move]) => move));
+    await pass(visit.page, 20_000);
+    await expectWin(board, ANSWERS[0]);
+    await board.press('Replay with the rule on');
+    assert.equal(await pass(visit.page, 20_000), 0, 'the replay does not come to rest');
+    await expectContrast(board, ANSWERS[0]);
+}
+
+export const checks = () => [
+    [ARCADE, NARROW, solveAll],
+    [ARCADE, KEYBOARD, solveAll],
+    [ARCADE, LAPTOP, takeDetours],
+    [ARCADE, LAPTOP, keepTheScore],
+    [ARCADE, moving(LAPTOP), animateAReplay],
+];

@@ -1,0 +1,13 @@
+// The devices on which live clusters are checked. They ask for reduced motion, so a move shows at once.
+
+import { THEMES } from '../views.mjs';
+
+const [DAY, NIGHT] = THEMES;
+
+export const NARROW = { width: 360, height: 740, theme: NIGHT, input: 'touch' };
+export const PHONE = { width: 390, height: 844, theme: DAY, input: 'touch' };
+export const LAPTOP = { width: 1366, height: 768, theme: DAY, input: 'mouse' };
+export const KEYBOARD = { ...LAPTOP, input: 'keyboard' };
+
+/** The same device with animations, which proceed only as far as clock.mjs lets them. */
+export const moving = (screen) => ({ ...screen, isMoving: true });
