@@ -66,6 +66,12 @@ export const DETOURS = [{
     moves: 'timeout 2, settle, crash 1, restart 1, heal, timeout 1, deliver/1',
     report: 'n3 does not vote for n1 in term 2: its own log',
 }, {
+    // The story on the page about the log, in the order in which it is told.
+    ...ANSWERS[2],
+    puzzle: 3,
+    moves: 'isolate 2, write 2, write 2, timeout 3, write 3, write 3, heal, heartbeat 3',
+    replay: [8, ...ANSWERS[2].replay.slice(1)],
+}, {
     puzzle: 4,
     moves: 'isolate 2, write 2, heal, timeout 1, isolate 3, write 1, heal, timeout 3',
     harm: 'The new leader n3 lacks x=3, which was committed',

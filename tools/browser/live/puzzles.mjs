@@ -48,6 +48,7 @@ async function takeDetours(visit) {
     const board = await Cluster.open(visit);
     for (const detour of DETOURS) {
         await pick(board, detour.puzzle);
+        await board.press('Start over');
         await board.make(...detour.moves.split(', '));
         if (detour.report) {
             await board.shows(detour.report);
@@ -57,7 +58,7 @@ async function takeDetours(visit) {
             await expectContrast(board, detour);
         }
     }
-    await board.shows('2 of 7 solved', '.score');
+    await board.shows('3 of 7 solved', '.score');
 }
 
 async function keepTheScore(visit) {
