@@ -147,6 +147,9 @@ class Board {
         const { game } = this;
         const waits = this.panel.slow.checked && !/^settle|\//.test(move);
         game.isOwn = true;
+        if (game.position === 0) {
+            this.picture.stage.scrollIntoView({ block: "nearest" });
+        }
         this.#forward(() => game.play([...game.made, waits ? `${move}/0` : move]));
     }
 

@@ -63,6 +63,8 @@ export function mount(place, label, parts, shortcut) {
             event.stopPropagation();
         }
     });
+    // Give up the reserved room before anything measures the page, or it would jump.
+    place.classList.add("ready");
     place.prepend(element);
     return element;
 }

@@ -50,7 +50,6 @@
             const [module, engine] = await locate(MODULES[place.dataset.kind], folder);
             const { open } = await import(module);
             await open(place, { engine, folder, root });
-            place.classList.add("ready");
         } catch (error) {
             console.warn(error);
             // Browsers may cache a failed import until the page is reloaded.
