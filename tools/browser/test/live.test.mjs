@@ -30,7 +30,7 @@ const PLANTED = [
         'reduceMotion', 'messages are animated'],
     ['a cluster that runs out of sight', 'player.js', ' && this.#isVisible', '',
         'restOutOfSight', 'requests animation frames'],
-    ['a win that is not marked', 'board.js', 'remark?.marks', '[]', 'solveAll', 'does not mark n1 n3'],
+    ['a win that is not marked', 'panel.js', 'remark?.marks', '[]', 'solveAll', 'does not mark n1 n3'],
     ['a new format of links', 'links.js', /"_"/g, '"~"', 'openHandedInLinks', 'expected "Broken in"'],
     ['a page that jumps', 'dom.js', 'tabindex: -1', '$&, style: "min-height: 2000px"',
         'keepTheHeight', "changes the page's height"],
