@@ -46,7 +46,8 @@ export class Game {
             return result.error;
         }
         if (flaw && moves !== this.moves) {
-            const { turns = [] } = this.#ask(moves, flaw);
+            const isSameGame = !this.isRuleOn && position === moves.length;
+            const { turns = [] } = isSameGame ? result : this.#ask(moves, flaw);
             const at = turns.findIndex((turn) => turn.contrast);
             this.contrast = at < 0 ? undefined : { position: at + 1, ...turns[at].contrast };
         }
