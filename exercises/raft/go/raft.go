@@ -6,6 +6,9 @@
 //
 // The same calls must lead to the same outputs. So use no goroutines or global variables, take time
 // and randomness only from IO, and send in the order of peers, because that of a map is random.
+//
+// Import "sort" when stage 2 needs it: Go rejects an unused import. With the version in go.mod,
+// min and max are not built in.
 package main
 
 import "raft/course"

@@ -8,14 +8,22 @@ Many nodes share one process, so keep all state in `self`. Take time and randomn
 
 from enum import Enum, auto
 
-from course import (
+from course import (  # noqa: F401 (the stages need all of these)
     AppendEntries,
+    AppendEntriesResponse,
     Command,
     Disk,
+    Entry,
+    InstallSnapshot,
+    InstallSnapshotResponse,
     Io,
     Message,
+    NotLeader,
     RequestVote,
     RequestVoteResponse,
+    Session,
+    Snapshot,
+    Value,
     serve,
 )
 
