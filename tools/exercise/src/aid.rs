@@ -3,11 +3,15 @@
 //! The rule: nobody sees a solution or loses work by accident. `reset` asks for confirmation, and
 //! so does `solution` unless the task is already done. If a command needs confirmation but
 //! standard input is not a terminal, it refuses unless `--yes` is given.
+//!
+//! A solution in Python or Go is printed without a question: those languages have no record of
+//! progress, and the output is often redirected to a file.
 
 use std::io::{self, BufRead, IsTerminal, Write};
 
 use crate::catalogue::{COURSE, Task};
 use crate::check::Workspace;
+use crate::course::{Language, Tool, translated};
 use crate::failure::Failure;
 use crate::progress::Status;
 use crate::say;
@@ -27,7 +31,7 @@ pub(crate) fn hint(workspace: &Workspace, tasks: &[&Task]) -> Result<(), Failure
     let before = workspace.progress.hints(task)?.min(all.len());
     let given = all.len().min(before + 1);
     workspace.progress.set_hints(task, given)?;
-    say_hints(task, given);
+    say_hints(task, given, None);
     let id = task.id();
     if before == all.len() {
         say!("There are no more hints. `cargo exercise solution {id}` shows a solution.");
@@ -39,26 +43,42 @@ pub(crate) fn hint(workspace: &Workspace, tasks: &[&Task]) -> Result<(), Failure
     Ok(())
 }
 
-/// Shows the first `count` hints, for `raft-grader`, which keeps no progress.
-pub(crate) fn first_hints(task: &Task, count: usize) {
-    say_hints(task, count);
-    if count < task.about.hints.len() {
-        say!(
-            "For the next hint: raft-grader hint {} {}",
-            task.id(),
-            count + 1
-        );
+/// Shows the first `count` hints of a stage, without recording that.
+pub(crate) fn first_hints(tool: Tool, stage: &Task, count: usize, language: Option<&Language>) {
+    say_hints(stage, count, language);
+    let (tool, id) = (tool.as_typed(), stage.id());
+    let option = language.map(Language::option).unwrap_or_default();
+    if count < stage.about.hints.len() {
+        say!("For the next hint: {tool} hint {id} {}{option}", count + 1);
+    } else if language.is_some() {
+        say!("That was the last hint. `{tool} solution {id}{option}` shows a solution.");
     } else {
         say!("That was the last hint.");
     }
+    if language.is_none() {
+        say!("These hints are for Rust. For others, add --language python or --language go.");
+    }
 }
 
-fn say_hints(task: &Task, count: usize) {
+fn say_hints(task: &Task, count: usize, language: Option<&Language>) {
     let all = &task.about.hints;
     say!("{}\n", task.heading());
     for (number, hint) in (1..=count).zip(all) {
+        let hint = if task.is_stage() {
+            &translated(hint, language)
+        } else {
+            hint
+        };
         say!("Hint {number} of {}:\n{}\n", all.len(), indented(hint, 2));
     }
+}
+
+/// Prints the solution up to `stage` in Python or Go, and nothing else.
+pub(crate) fn solution_in(language: Option<&Language>, stage: &Task) -> Result<(), Failure> {
+    let why = "this folder has no raft.py or raft.go. Add --language python or --language go";
+    let language = language.ok_or_else(|| Failure::Usage(why.to_owned()))?;
+    say!("{}", language.solution_up_to(stage.about.number).trim_end());
+    Ok(())
 }
 
 /// Prints the solution. The student's file stays as it is.

@@ -296,7 +296,7 @@ fn stage_folder(number: u32) -> PathBuf {
         .join(number.to_string())
 }
 
-/// The fields of a stage's `task.toml`.
+/// The fields of a stage's `task.toml`. `course::translated` prepares `asks` and `hints` for display.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Stage {

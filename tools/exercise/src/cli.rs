@@ -11,7 +11,7 @@ use start::Chapter;
 use crate::aid;
 use crate::catalogue::{self, COURSE, FOLDER, Task};
 use crate::check::{self, Workspace};
-use crate::course::{self, Program, Tool};
+use crate::course::{self, Language, Program, Tool};
 use crate::failure::Failure;
 use crate::grade::{self, GradeOptions};
 use crate::lesson;
@@ -29,6 +29,7 @@ usage: cargo exercise [list]            lists all tasks with your progress
        cargo exercise check TASK        tests your answers and says what to do next
        cargo exercise watch TASK        tests them again whenever you save; Ctrl-C stops
        cargo exercise hint TASK         gives the next hint each time you run it
+       cargo exercise hint STAGE COUNT  shows the first COUNT hints of a stage of the course
        cargo exercise solution TASK     shows a solution; asks first if yours is not done
        cargo exercise reset TASK        restores the starter; asks first and keeps a copy
        cargo exercise test NN [FOLDER]  runs the tests of chapter NN on your own crate, which
@@ -57,6 +58,8 @@ that is not done. Resetting a stage puts the solution to the stage before it int
 
 options:
   --yes            answers yes to all questions
+  --language NAME  hint, solution: a stage in python or go; solution then prints only code, and
+                   does not ask [that of raft.py or raft.go in the current folder, or else Rust]
   --diff           test: only shows how your program differs from the book's
   --limit SECONDS  grade, test: how long a claim may compute or sleep; a chapter's program gets
                    9 times as much, and a whole stage of the course 60 times [10]
@@ -94,6 +97,8 @@ usage: raft-grader new LANGUAGE DIR            writes a starter for python or go
        raft-grader check STAGE --run COMMAND   tests your engine, and explains a failure
        raft-grader watch STAGE --run COMMAND   does so whenever you save; Ctrl-C stops
        raft-grader hint STAGE [COUNT]          shows the first hint, or the first COUNT
+       raft-grader solution STAGE              prints a raft.py or raft.go that solves the stages
+                                               up to STAGE; it does not change your file
        raft-grader cluster --run COMMAND       runs your engine as three real processes;
                                                see raft-grader cluster --help
 for teachers:
@@ -103,6 +108,10 @@ for teachers:
 
 STAGE is raft.1 to raft.6, or raft for all in turn. COMMAND is a shell command that starts the
 engine, such as \"python3 raft.py\" or \"go run .\".
+
+options of hint and solution:
+  --language NAME  python or go [that of raft.py or raft.go in the current folder; without
+                   either, the hints are for Rust]
 
 options of check and watch:
   --seed N         runs only this seed
@@ -143,8 +152,17 @@ enum Command {
     Offline(PathBuf),
 }
 
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+impl Command {
+    /// Whether this asks for the hints or the solution of a stage.
+    fn takes_language(&self) -> bool {
+        matches!(self, Self::Hint(task) | Self::FirstHints(task, _) | Self::Solution(task)
+            if task.starts_with(COURSE))
+    }
+}
+
+#[derive(Clone, Debug, Default)]
 struct Options {
+    language: Option<&'static Language>,
     is_sure: bool,
     is_diff: bool,
     is_single: bool,
@@ -156,6 +174,11 @@ struct Options {
 }
 
 impl Options {
+    fn chosen_language(&self) -> Result<Option<&'static Language>, Failure> {
+        self.language
+            .map_or_else(Language::of_current_folder, |it| Ok(Some(it)))
+    }
+
     fn for_grading(&self, submissions: PathBuf) -> GradeOptions {
         GradeOptions {
             out: self.out.clone(),
@@ -219,6 +242,10 @@ fn run(tool: Tool, command: Command, options: &Options) -> Result<(), Failure> {
         _ if tool == Tool::Standalone || options.course.run.is_some() => {
             run_for_program(tool, command, options)
         }
+        Command::FirstHints(..) => run_for_program(tool, command, options),
+        _ if command.takes_language() && options.chosen_language()?.is_some() => {
+            run_for_program(tool, command, options)
+        }
         _ => run_for_rust(command, options),
     };
     match result {
@@ -244,6 +271,15 @@ fn run_for_program(tool: Tool, command: Command, options: &Options) -> Result<()
             "say how to start the engine, for example: --run \"python3 raft.py\"".to_owned(),
         )),
     };
+    let hints = |stage: &str, count| -> Result<(), Failure> {
+        aid::first_hints(
+            tool,
+            one(&chosen(stage)?)?,
+            count,
+            options.chosen_language()?,
+        );
+        Ok(())
+    };
     match command {
         Command::Version => say!("{tool} {}", env!("CARGO_PKG_VERSION")),
         Command::List => {
@@ -251,8 +287,11 @@ fn run_for_program(tool: Tool, command: Command, options: &Options) -> Result<()
                 say!("{}", stage.heading());
             }
         }
-        Command::Hint(stage) => aid::first_hints(one(&chosen(&stage)?)?, 1),
-        Command::FirstHints(stage, count) => aid::first_hints(one(&chosen(&stage)?)?, count),
+        Command::Hint(stage) => hints(&stage, 1)?,
+        Command::FirstHints(stage, count) => hints(&stage, count)?,
+        Command::Solution(stage) => {
+            aid::solution_in(options.chosen_language()?, one(&chosen(&stage)?)?)?;
+        }
         Command::Check(selector) => {
             let stages = chosen(&selector)?;
             verdict(program()?.check(&course, &stages, &options.course)?)?;
@@ -298,7 +337,7 @@ fn run_for_rust(command: Command, options: &Options) -> Result<(), Failure> {
         Ok(tasks.collect::<Result<Vec<_>, _>>()?.concat())
     };
     match command {
-        // `run` handles the first two, and only `raft-grader` has the others.
+        // `run` and `run_for_program` handle these.
         Command::Help | Command::New(..) | Command::Version | Command::FirstHints(..) => Ok(()),
         Command::List => workspace.list(),
         Command::Check(selector) => verdict(check(&chosen(&selector)?)?),
@@ -395,6 +434,10 @@ fn read(tool: Tool, mut parser: lexopt::Parser) -> Result<(Command, Options), le
                 return Ok((Command::Version, options));
             }
             Arg::Long("root" | "file") if tool == Tool::Standalone => return Err(arg.unexpected()),
+            Arg::Long("language") => {
+                let language = Language::named(&parser.value()?.string()?);
+                options.language = Some(language.ok_or("--language takes python or go")?);
+            }
             Arg::Long("yes") | Arg::Short('y') => options.is_sure = true,
             Arg::Long("diff") => options.is_diff = true,
             Arg::Long("single") => options.is_single = true,
@@ -432,6 +475,11 @@ fn read(tool: Tool, mut parser: lexopt::Parser) -> Result<(Command, Options), le
                 _ => error,
             }
         })?;
+    if options.language.is_some() && !command.takes_language() {
+        return Err(
+            "--language works only with hint or solution, and a stage such as raft.1".into(),
+        );
+    }
     if options.is_sure && !matches!(command, Command::Solution(_) | Command::Reset(_)) {
         return Err("--yes works only with solution and reset".into());
     }
@@ -500,7 +548,7 @@ fn command(tool: Tool, mut words: Vec<String>) -> Result<Command, lexopt::Error>
                 Err(format!("new takes a language and a folder: {tool} new python my-raft").into())
             }
         },
-        "hint" if tool == Tool::Standalone && words.len() == 2 => {
+        "hint" if words.len() == 2 && words[0].starts_with(COURSE) => {
             let count = words[1]
                 .parse()
                 .map_err(|_| "hint takes a stage and a number of hints")?;
@@ -592,6 +640,8 @@ mod tests {
                 "only one of --run and --file",
             ),
             ("check 01 --run a", "a stage such as raft.1"),
+            ("hint 01 --language go", "a stage such as raft.1"),
+            ("hint raft.1 --language c", "python or go"),
             ("new python", "a language and a folder"),
             ("test", "takes a chapter"),
             ("test 17", "01 to 16"),

@@ -8,12 +8,16 @@
 //! | `build` | compiles an engine with the grader, and runs it within limits |
 //! | `program` | checks an engine in any other language |
 //! | `languages` | the starters for Python and Go |
+//! | `solutions` | their solutions to each stage |
+//! | `wording` | puts tasks and hints into those languages |
 //! | `verify` | tests the solutions, and the grader itself |
 
 mod build;
 mod languages;
 mod program;
+mod solutions;
 mod verify;
+mod wording;
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -22,6 +26,7 @@ pub(crate) use build::{Built, Check, Grader, Profile, Scored, Trial, Verdict};
 pub(crate) use languages::{LANGUAGES, Language, write_starter};
 pub(crate) use program::{Program, SOURCES, Tool, quoted};
 pub(crate) use verify::verify;
+pub(crate) use wording::translated;
 
 use crate::catalogue::Task;
 use crate::check::Workspace;
@@ -183,7 +188,10 @@ pub(crate) fn check(
             say_done(workspace, stage);
         }
         Some(_) if workspace.progress.status(stage)? == Status::NotBegun => {
-            say!("\nThe task:\n\n{}\n", indented(&stage.about.asks, 2));
+            say!(
+                "\nThe task:\n\n{}\n",
+                indented(&translated(&stage.about.asks, None), 2)
+            );
             say!("  1. Read {}", stage.page.display());
             say!("     `cargo book` opens the book in your browser.");
             say!("  2. Edit {file}");

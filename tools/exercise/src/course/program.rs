@@ -9,7 +9,7 @@ use std::{env, fmt, fs};
 use walkdir::{DirEntry, WalkDir};
 
 use super::build::{self, Check, Scored, Trial, with_seeds};
-use super::{Options, PICTURE};
+use super::{Language, Options, PICTURE, translated};
 use crate::catalogue::Task;
 use crate::failure::Failure;
 use crate::process::{Bounds, Patience};
@@ -33,6 +33,28 @@ const MAX_ERROR_LINES: usize = 40;
 pub(crate) enum Tool {
     Cargo,
     Standalone,
+}
+
+impl Tool {
+    /// The command as the user has typed it, because `raft-grader` may not be on the `PATH`.
+    pub(crate) fn as_typed(self) -> String {
+        self.command(self.typed_path())
+    }
+
+    /// The command in a form that also works after a `cd`.
+    pub(super) fn in_any_folder(self) -> String {
+        self.command(self.typed_path().and_then(|it| fs::canonicalize(it).ok()))
+    }
+
+    fn command(self, path: Option<PathBuf>) -> String {
+        path.map_or_else(|| self.to_string(), |it| quoted(&it.to_string_lossy()))
+    }
+
+    /// Always `None` on Windows, whose shells have no common way to quote a program's path.
+    fn typed_path(self) -> Option<PathBuf> {
+        let path = PathBuf::from(env::args_os().next()?);
+        (cfg!(unix) && self == Tool::Standalone && path.components().count() > 1).then_some(path)
+    }
 }
 
 impl fmt::Display for Tool {
@@ -163,34 +185,40 @@ impl Program {
         if stages.len() > 1 && (options.is_single() || options.is_trace) {
             return Err(Failure::Usage("name one stage, such as raft.1".to_owned()));
         }
-        let (here, tool, option) = (Path::new("."), self.tool, self.option());
+        let (here, tool, option) = (Path::new("."), self.tool.as_typed(), self.option());
         if let Some(errors) = self.try_start(here)? {
             say!("The engine does not start.\n\n{}", indented(&errors, 2));
             return Ok(false);
         }
         let secret = options.secret.as_deref().unwrap_or_default();
+        // This overrides the plain name, which suits `grade`: its reports are read on other machines.
+        let mut arguments = options.arguments(&self.picture);
+        arguments.push(format!("--tool={tool}"));
         for stage in stages {
             let id = stage.id();
             if !options.is_trace {
                 say!("{}\n", stage.heading());
             }
-            let timed = self.judge(here, stage, &options.arguments(&self.picture), secret, None)?;
+            let timed = self.judge(here, stage, &arguments, secret, None)?;
             let ended = build::finished(timed)?;
             let passes = ended.status.is_some_and(|status| status.success());
             say!("{}", ended.stdout.trim_end());
             if options.is_trace || options.is_single() {
                 return Ok(passes);
             } else if !passes {
-                say!("\nThe task:\n\n{}\n", indented(&stage.about.asks, 2));
-                say!("Stuck? Run `{tool} hint {id}`.");
+                let language = Language::of_command(&self.command);
+                let asks = translated(&stage.about.asks, language);
+                let choice = language.map(Language::option).unwrap_or_default();
+                say!("\nThe task:\n\n{}\n", indented(&asks, 2));
+                say!("Stuck? Run `{tool} hint {id}{choice}`.");
                 return Ok(false);
             }
             say!("\nThe engine passes {id}.\n");
         }
         let last = stages.last().map_or(0, |stage| stage.about.number);
-        let cluster = match tool {
-            Tool::Cargo => "cargo run -p my-raft --",
-            Tool::Standalone => "raft-grader cluster",
+        let cluster = match self.tool {
+            Tool::Cargo => "cargo run -p my-raft --".to_owned(),
+            Tool::Standalone => format!("{tool} cluster"),
         };
         match course.iter().find(|it| it.about.number > last) {
             Some(next) => say!("Next: {tool} check {} {option}", next.id()),

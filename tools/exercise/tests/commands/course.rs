@@ -97,6 +97,16 @@ impl Course {
 }
 
 #[test]
+fn hints_and_solutions_are_in_rust_unless_another_language_is_chosen() {
+    let course = Course::new();
+    course.expect("hint raft.2", 0, &["and a Vec begins"]);
+    let next = "cargo exercise hint raft.2 2 --language go";
+    course.expect("hint raft.2 --language go", 0, &["a slice begins", next]);
+    course.expect("hint raft.2 2 --language go", 0, &["nextIndex[peer]"]);
+    course.expect("solution raft.2 --language python", 0, &["def propose"]);
+}
+
+#[test]
 fn a_reader_goes_from_stage_to_stage_and_never_loses_the_file() {
     let course = Course::new();
     course.expect(
