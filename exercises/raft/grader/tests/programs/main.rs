@@ -2,11 +2,13 @@
 
 #![cfg(all(unix, feature = "programs"))]
 
+mod aid;
 mod custom_messages;
 mod reports;
 
 use std::fs::{self, File};
 use std::io::Write as _;
+use std::os::unix::process::CommandExt as _;
 use std::process::{Child, Command, Stdio};
 use std::thread;
 
@@ -59,6 +61,8 @@ impl Project {
     fn spawn(&self, words: &str) -> Child {
         let output = File::create(self.folder.path().join("output")).unwrap();
         let mut grader = Command::new(env!("CARGO_BIN_EXE_raft-grader"));
+        // As if it were on the PATH: the commands that it suggests begin with this name.
+        grader.arg0("raft-grader");
         grader.args(words.split(' ')).current_dir(&self.folder);
         if !words.starts_with("new") && !words.starts_with("hint") {
             grader.args(["--run", &self.run]);
