@@ -16,7 +16,10 @@ Raft.receive_custom = lambda self, sender, it: self.receive(sender, course._mess
 /// The solution without any of the course's messages, and with `old` replaced by `new`.
 fn tunnelled(old: &str, new: &str) -> String {
     let main = "if __name__";
-    let engine = edited(PYTHON, old, new).replace("self.io.send(", "self.tunnel(");
+    // The markers for earlier stages repeat some of the code, and separate its lines.
+    let lines = PYTHON.split_inclusive('\n');
+    let code: String = lines.filter(|line| !line.contains("# [")).collect();
+    let engine = edited(&code, old, new).replace("self.io.send(", "self.tunnel(");
     edited(&engine, main, &format!("{TUNNEL}\n{main}"))
 }
 
