@@ -63,6 +63,10 @@ options:
   --diff           test: only shows how your program differs from the book's
   --limit SECONDS  grade, test: how long a claim may compute or sleep; a chapter's program gets
                    9 times as much, and a whole stage of the course 60 times [10]
+  --class-list FILE
+                   grade: the class as Canvas, Moodle or Blackboard exports it; a copy with the
+                   marks is written as upload.csv, or upload.xls for a FILE.xls
+  --column NAME    grade: the assignment in that file, if it has several
   --single         grade: DIR is one submission, even if it looks like a class
   --out DIR        grade: where to write the scores [the class's folder; for one submission,
                    the current folder]
@@ -87,7 +91,7 @@ options of verify:
                    differ from COMMIT; if there are many, it takes some and lists the rest
 
 Exit code: 0 if everything that was checked is right, 1 if not, 2 if the command line is wrong.
-For grade, 1 means that some work could not be graded.";
+For grade, 1 means that some work could not be graded, or belongs to no student.";
 
 const STANDALONE_HELP: &str = "\
 The grader of the course \"Write Raft yourself\", for engines in any language.
@@ -124,6 +128,10 @@ options of check and watch:
 options of grade:
   --run COMMAND    starts the engines that it fits; Python, Go and a run.sh need none
   --limit SECONDS  a stage may compute or sleep 60 times this long [10]
+  --class-list FILE
+                   the class as Canvas, Moodle or Blackboard exports it; a copy with the marks
+                   is written as upload.csv, or upload.xls for a FILE.xls
+  --column NAME    the assignment in that file, if it has several
   --single         DIR is one submission, even if it looks like a class
   --out DIR        where to write the scores [the class's folder; for one submission, the
                    current folder]
@@ -131,7 +139,7 @@ options of grade:
 --help shows this help, and --version the version.
 
 Exit code: 0 if everything that was checked is right, 1 if not, 2 if the command line is wrong.
-For grade, 1 means that some work could not be graded.";
+For grade, 1 means that some work could not be graded, or belongs to no student.";
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 enum Command {
@@ -168,6 +176,8 @@ struct Options {
     is_single: bool,
     limit: Option<Duration>,
     out: Option<PathBuf>,
+    class_list: Option<PathBuf>,
+    column: Option<String>,
     root: Option<PathBuf>,
     course: course::Options,
     sample: sample::Options,
@@ -182,6 +192,8 @@ impl Options {
     fn for_grading(&self, submissions: PathBuf) -> GradeOptions {
         GradeOptions {
             out: self.out.clone(),
+            class_list: self.class_list.clone(),
+            column: self.column.clone(),
             is_single: self.is_single,
             run: self.course.run.clone(),
             limit: self.limit.unwrap_or(GRADING_LIMIT),
@@ -448,6 +460,8 @@ fn read(tool: Tool, mut parser: lexopt::Parser) -> Result<(Command, Options), le
                 }
                 options.limit = Some(Duration::from_secs(seconds));
             }
+            Arg::Long("class-list") => options.class_list = Some(parser.value()?.into()),
+            Arg::Long("column") => options.column = Some(parser.value()?.string()?),
             Arg::Long("out") => options.out = Some(parser.value()?.into()),
             Arg::Long("root") => options.root = Some(parser.value()?.into()),
             Arg::Long("seed") => options.course.seed = Some(parser.value()?.parse()?),
@@ -480,6 +494,12 @@ fn read(tool: Tool, mut parser: lexopt::Parser) -> Result<(Command, Options), le
             "--language works only with hint or solution, and a stage such as raft.1".into(),
         );
     }
+    check_options(&command, &options)?;
+    Ok((command, options))
+}
+
+/// Fails if an option would have no effect on this command.
+fn check_options(command: &Command, options: &Options) -> Result<(), lexopt::Error> {
     if options.is_sure && !matches!(command, Command::Solution(_) | Command::Reset(_)) {
         return Err("--yes works only with solution and reset".into());
     }
@@ -487,12 +507,18 @@ fn read(tool: Tool, mut parser: lexopt::Parser) -> Result<(Command, Options), le
     if options.is_diff && !is_test {
         return Err("--diff works only with test".into());
     }
-    let is_for_grading =
-        options.limit.is_some() && !is_test || options.out.is_some() || options.is_single;
+    let is_for_grading = options.limit.is_some() && !is_test
+        || options.out.is_some()
+        || options.is_single
+        || options.class_list.is_some();
     if is_for_grading && !matches!(command, Command::Grade(..) | Command::GradeCrates(..)) {
         return Err(
-            "--out and --single work only with grade, and --limit with grade and test".into(),
+            "--class-list, --out and --single work only with grade, and --limit also with test"
+                .into(),
         );
+    }
+    if options.column.is_some() && options.class_list.is_none() {
+        return Err("--column needs --class-list".into());
     }
     if options.sample != sample::Options::default() && !matches!(command, Command::Verify(_)) {
         return Err("--sample and --since work only with verify".into());
@@ -515,7 +541,7 @@ fn read(tool: Tool, mut parser: lexopt::Parser) -> Result<(Command, Options), le
                 .into(),
         );
     }
-    Ok((command, options))
+    Ok(())
 }
 
 fn command(tool: Tool, mut words: Vec<String>) -> Result<Command, lexopt::Error> {

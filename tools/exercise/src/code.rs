@@ -10,6 +10,11 @@ pub(crate) fn is_same(one: &str, other: &str) -> bool {
     significant(&tokens(one)) == significant(&tokens(other))
 }
 
+/// The code that `is_same` compares, without white space.
+pub(crate) fn essence(text: &str) -> String {
+    significant(&tokens(text)).concat()
+}
+
 /// Whether two files have the same text, including comments. Only white space and the comments at
 /// the very top of each file are ignored.
 pub(crate) fn is_copy(one: &str, other: &str) -> bool {

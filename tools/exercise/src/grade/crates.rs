@@ -1,16 +1,17 @@
 //! Grades the programs that students wrote while following a chapter: `grade DIR 05.program`.
 
+use std::cmp::Reverse;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use start::Chapter;
 use walkdir::{DirEntry, WalkDir};
 
-use super::handed_in::{self, Entry, Student};
+use super::handed_in::{Entry, RECEIPT_ONLY, Student};
 use super::scores::{self, ClaimScore, Score, State, TaskScore};
 use super::witness::Trial;
-use super::{GradeOptions, names, search};
-use crate::catalogue::Claim;
+use super::{GradeOptions, names, results, search, students, versions};
+use crate::catalogue::{Claim, FOLDER};
 use crate::claims::Outcome;
 use crate::compile;
 use crate::failure::Failure;
@@ -28,7 +29,16 @@ pub(crate) fn grade(
     options: &GradeOptions,
 ) -> Result<bool, Failure> {
     let is_single = options.is_single || options.submissions.join(MAIN).exists();
-    let all = handed_in::read_files(&options.submissions, is_single)?;
+    let mut all = students::find(options, is_single)?;
+    // A hidden folder without a crate belongs to an editor or the like.
+    all.students
+        .retain(|it| is_single || !names::is_hidden(&it.id) || !find(it, chapter).is_empty());
+    for student in &mut all.students {
+        student
+            .obstacles
+            .extend(obstacle(&student.entries).or(all.problems.first().cloned()));
+    }
+    results::prepare(&mut all, options)?;
     if all.students.is_empty() {
         return Err(Failure::Failed(format!(
             "{} must contain a crate, or a folder for each student. Unpack archives first",
@@ -47,7 +57,7 @@ pub(crate) fn grade(
         options,
     };
     class.check_machine()?;
-    super::grade_class(&all, options, |_| 1, |it| class.grade(it))
+    super::grade_class(&all, options, |_| 1, |it, _| class.grade(it))
 }
 
 fn build_book(runner: &Runner<'_>) -> Result<Tests, Failure> {
@@ -99,8 +109,15 @@ impl Class<'_> {
             why: None,
         };
         let mut notes = Vec::new();
-        let crates = find(&student.entries, self.chapter);
-        if let Some((folder, relative)) = crates.first() {
+        let crates = find(student, self.chapter);
+        let best = crates.iter().filter(|it| {
+            rank(student, it, self.chapter) == rank(student, &crates[0], self.chapter)
+        });
+        let mains: Vec<_> = best.map(|it| it.0.join(MAIN)).collect();
+        let mains: Vec<_> = mains.iter().map(PathBuf::as_path).collect();
+        if let Some(crowd) = versions::crowd(&mains).filter(|_| !student.is_one_person) {
+            task.leave_open(&crowd);
+        } else if let Some((folder, relative)) = crates.first() {
             let file = task.file.insert(relative.join(MAIN)).display();
             if crates.len() > 1 {
                 notes.push(format!(
@@ -112,10 +129,9 @@ impl Class<'_> {
                 Err(Failure::Failed(why)) => task.leave_open(&why),
                 other => other?,
             }
-        } else if let Some(archive) = find_archive(&student.entries) {
-            task.leave_open(&format!(
-                "{archive} is an archive. Unpack it and grade again"
-            ));
+            if task.held == 0 && crates.len() > 1 {
+                task.leave_open(&notes[0]);
+            }
         } else {
             notes.push(format!("found no {MAIN}"));
         }
@@ -164,33 +180,59 @@ impl Class<'_> {
     }
 }
 
-/// The name of an archive among a student's uploads that has not been unpacked.
-fn find_archive(sent: &[Entry]) -> Option<String> {
-    let mut files = sent
-        .iter()
-        .flat_map(|it| WalkDir::new(&it.path).max_depth(2))
-        .flatten();
-    files.find_map(|file| {
+/// The note on an upload that may hold a program, although it is not a crate.
+fn obstacle(sent: &[Entry]) -> Option<String> {
+    if sent.is_empty() {
+        return Some(RECEIPT_ONLY.to_owned());
+    }
+    sent.iter().flat_map(walk).find_map(|file| {
         let name = file.file_name().to_string_lossy();
-        (names::archive(&name).is_some() && !names::is_unpacked(file.path()))
-            .then(|| name.into_owned())
+        if names::archive(&name).is_some() && !names::is_unpacked(file.path()) {
+            return Some(format!("{name} is an archive. Unpack it and grade again"));
+        }
+        let is_candidate = name.to_lowercase().contains(".rs")
+            || names::is_typed_in(&name)
+            || file.path_is_symlink();
+        is_candidate.then(|| format!("found {name}, but no {MAIN}"))
     })
 }
 
-/// Finds a student's crates: the folder of each, and its path inside the submission. Those with the
-/// name that the chapter uses come first, and then the least deeply nested.
-fn find(sent: &[Entry], chapter: Chapter) -> Vec<(PathBuf, PathBuf)> {
+/// A student's own files and folders in an upload.
+fn walk(top: &Entry) -> impl Iterator<Item = DirEntry> {
     let is_searched = |entry: &DirEntry| {
         let name = entry.file_name().to_string_lossy();
         // A copy of the whole repository also contains the book's programs.
-        let is_book = name != "mine" && entry.path().with_file_name("chapters").is_dir();
-        let is_skipped = is_book || names::is_litter(&name) || search::SKIPPED.contains(&&*name);
-        entry.file_type().is_dir() && (entry.depth() == 0 || !is_skipped)
+        let is_book = (name == FOLDER || search::OF_THE_BOOK.contains(&&*name))
+            && entry.path().with_file_name("chapters").is_dir();
+        let is_litter = names::is_litter(&name, entry.file_type().is_dir());
+        entry.depth() == 0 || !is_book && !is_litter && !search::SKIPPED.contains(&&*name)
     };
+    let walk = WalkDir::new(&top.path).sort_by_file_name().into_iter();
+    walk.filter_entry(is_searched).flatten()
+}
+
+/// Crates of the latest attempt come first, then those in no hidden folder, those with the name that
+/// the chapter uses, and the least deeply nested.
+fn rank<'a>(
+    student: &'a Student<'_>,
+    (folder, relative): &(PathBuf, PathBuf),
+    chapter: Chapter,
+) -> (Reverse<&'a str>, bool, bool, usize) {
+    (
+        Reverse(student.attempt_of(folder)),
+        relative
+            .iter()
+            .any(|it| names::is_hidden(&it.to_string_lossy())),
+        relative.file_name() != Path::new(chapter.crate_folder()).file_name(),
+        relative.components().count(),
+    )
+}
+
+/// Finds a student's crates, the best first: the folder of each, and its path inside the submission.
+fn find(student: &Student<'_>, chapter: Chapter) -> Vec<(PathBuf, PathBuf)> {
     let mut found = Vec::new();
-    for top in sent.iter().filter(|it| it.is_folder) {
-        let walk = WalkDir::new(&top.path).sort_by_file_name().into_iter();
-        for folder in walk.filter_entry(is_searched).flatten() {
+    for top in student.entries.iter().filter(|it| it.is_folder) {
+        for folder in walk(top).filter(|it| it.file_type().is_dir()) {
             if folder.path().join(MAIN).is_file()
                 && let Ok(relative) = folder.path().strip_prefix(&top.path)
             {
@@ -198,7 +240,6 @@ fn find(sent: &[Entry], chapter: Chapter) -> Vec<(PathBuf, PathBuf)> {
             }
         }
     }
-    let usual = Path::new(chapter.crate_folder()).file_name();
-    found.sort_by_key(|(_, it)| (it.file_name() != usual, it.components().count()));
+    found.sort_by_key(|it| rank(student, it, chapter));
     found
 }

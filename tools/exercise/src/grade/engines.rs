@@ -3,8 +3,7 @@
 use std::path::{Component, Path, PathBuf};
 
 use super::known::{self, Likeness};
-use super::names;
-use crate::code;
+use super::{copies, names};
 use crate::course::{LANGUAGES, Language, SOURCES};
 
 /// The script that starts an engine in any language.
@@ -107,9 +106,10 @@ pub(super) fn recognize(
     let Some(language) = LANGUAGES.iter().find(is_its) else {
         return (forms, Likeness::Neither);
     };
-    let likeness = if code::is_copy(text, language.starter) {
+    let code = |text| copies::essence(language.file, text);
+    let likeness = if code(text) == code(language.starter) {
         Likeness::Starter
-    } else if code::is_copy(text, language.solution) {
+    } else if copies::stage_of(language, text).is_some() {
         Likeness::Solution
     } else {
         Likeness::Neither

@@ -4,15 +4,32 @@
 
 use serde_json::{Value, json};
 
+use super::GradeOptions;
 use super::scores::{ClaimScore, Score, TaskScore};
 
 /// Gradescope requires a score, so this marks every place where it is incomplete.
 const NOT_GRADED: &str = "NOT GRADED";
 
-pub(super) fn results(score: &Score) -> Value {
-    let tasks = score.tasks.iter();
-    let tests = tasks.flat_map(|task| task.claims.iter().map(|claim| test(task, claim)));
+pub(super) fn results(score: &Score, options: &GradeOptions) -> String {
+    let is_secret = options.secret.is_some();
+    let tests = score.tasks.iter().flat_map(|task| {
+        task.claims.iter().map(move |claim| {
+            let mut test = test(task, claim);
+            if is_secret && claim.test.starts_with("seeds-") {
+                test["visibility"] = "after_published".into();
+            }
+            test
+        })
+    });
+    // Students see the output at once. Both the total and the reason for an open claim could tell
+    // them about the secret seeds. Gradescope itself hides the score while a test is hidden.
+    let remarks = if is_secret {
+        score.notes.clone()
+    } else {
+        score.remarks()
+    };
     let summary = match score.not_graded {
+        0 if is_secret => "The random runs are hidden until the marks are published.".to_owned(),
         0 => format!("{} of {} claims hold.", score.held, score.claims),
         open => format!(
             "{NOT_GRADED}: {open} of {} claims. This score is not final: it counts only the other \
@@ -20,15 +37,16 @@ pub(super) fn results(score: &Score) -> Value {
             score.claims
         ),
     };
-    let output = [vec![summary], score.remarks()].concat().join("\n");
-    json!({
+    let output = [vec![summary], remarks].concat().join("\n");
+    let results = json!({
         "score": score.held,
         "output": output,
         // The default would render HTML from the student's file names.
         "output_format": "text",
         "extra_data": { "not_graded": score.not_graded },
         "tests": tests.collect::<Vec<_>>(),
-    })
+    });
+    format!("{results:#}\n")
 }
 
 fn test(task: &TaskScore, claim: &ClaimScore) -> Value {

@@ -6,7 +6,7 @@
 
 use std::path::Path;
 
-use super::names;
+use super::{copies, names};
 use crate::catalogue::Task;
 use crate::code;
 use crate::failure::Failure;
@@ -69,9 +69,9 @@ impl<'a> Known<'a> {
     pub(crate) fn likeness(&self, answer: &str) -> Likeness {
         if code::is_same(answer, &self.starter) {
             Likeness::Starter
-        } else if code::is_copy(answer, &self.solution) {
-            // Comments are compared too. Identical code alone would not prove copying, because all
-            // correct answers to a prediction task have the same code.
+        } else if code::is_copy(answer, &self.solution)
+            || code::is_same(answer, &self.solution) && copies::is_telling(answer, &self.starter)
+        {
             Likeness::Solution
         } else {
             Likeness::Neither
@@ -80,7 +80,7 @@ impl<'a> Known<'a> {
 
     /// Whether the answer contains the starter's first line. The whole answer is searched, because
     /// students may write their name above that line.
-    fn has_title(&self, answer: &str) -> bool {
+    pub(super) fn has_title(&self, answer: &str) -> bool {
         let title = title(&self.starter);
         answer.lines().any(|line| line.trim() == title)
     }
@@ -143,7 +143,7 @@ pub(crate) fn recognize<'k, 'a>(
         .copied()
 }
 
-fn is_engine(answer: &str) -> bool {
+pub(super) fn is_engine(answer: &str) -> bool {
     answer.contains("course_api") && answer.contains("Node for Raft")
 }
 

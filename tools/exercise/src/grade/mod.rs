@@ -2,8 +2,12 @@
 //!
 //! | module | purpose |
 //! |---|---|
-//! | `handed_in` | finds the students in a folder of submissions |
+//! | `handed_in` | reads a folder of submissions |
+//! | `students` | sorts its entries by student |
+//! | `class_list` | reads a learning platform's class list, and fills in the marks |
 //! | `search` | finds the answers in one student's submission |
+//! | `versions` | chooses among several versions of an answer |
+//! | `copies` | notices identical code |
 //! | `known` | recognizes which task a file answers |
 //! | `engines` | recognizes the files of an engine in another language |
 //! | `names` | parses file names altered by learning platforms, browsers and editors |
@@ -15,6 +19,7 @@
 //! | `errors` | picks the line to quote from a program's errors |
 //! | `crates` | grades the programs that students wrote while following a chapter |
 //! | `scores` | collects the results, in the format of `scores.json` |
+//! | `results` | grades the students in turn, and writes the output files |
 //! | `csv`, `junit`, `gradescope` | write the results for other programs |
 //! | `table` | prints the results for the teacher |
 //!
@@ -25,6 +30,8 @@
 //! verdict, the claim is *not graded*, and every output says so.
 
 mod build;
+mod class_list;
+mod copies;
 pub(crate) mod crates;
 mod csv;
 mod engines;
@@ -36,22 +43,25 @@ mod known;
 mod names;
 mod programs;
 mod project;
+mod results;
 mod scores;
 mod search;
 mod stages;
+mod students;
 mod table;
+mod versions;
 pub(crate) mod witness;
 
 use std::collections::BTreeSet;
-use std::error::Error;
 use std::path::{Path, PathBuf};
-use std::time::{Duration, Instant, SystemTime};
+use std::time::Duration;
 
 use build::{Builder, Built};
 use engines::Form;
 use handed_in::{Student, Submissions};
 use known::Known;
-use scores::{Score, Scores, State, TaskScore};
+use results::{Interim, grade_class};
+use scores::{Score, State, TaskScore};
 use search::Answer;
 use stages::Stages;
 use witness::Trial;
@@ -60,12 +70,9 @@ use crate::bench::Bench;
 use crate::catalogue::Task;
 use crate::check::Workspace;
 use crate::claims::Outcome;
+use crate::course;
 use crate::failure::Failure;
-use crate::say;
-use crate::{course, progress};
 
-/// The files that grading writes. The last is only for a single student.
-const OWN_FILES: [&str; 4] = ["scores.csv", "scores.json", "junit.xml", "results.json"];
 /// The time limit for compiling a student's answers. If they reach it together, each gets it again.
 const COMPILING: Duration = Duration::from_secs(120);
 
@@ -78,6 +85,10 @@ pub(crate) struct GradeOptions {
     pub(crate) is_single: bool,
     /// The folder for the scores, if not the usual one.
     pub(crate) out: Option<PathBuf>,
+    /// The class list that a learning platform has exported.
+    pub(crate) class_list: Option<PathBuf>,
+    /// The assignment in that list.
+    pub(crate) column: Option<String>,
     /// The time limit for a task.
     pub(crate) limit: Duration,
     /// The text from which the course's seeds are derived, in place of the public ones.
@@ -173,7 +184,9 @@ pub(crate) fn grade(
         let to_try = student.answers.iter().filter(|it| class.is_to_try(it));
         to_try.map(|_| 1).sum::<u32>() + u32::from(has_engine)
     };
-    grade_class(&all, options, answers, |student| class.grade_one(student))
+    grade_class(&all, options, answers, |student, interim| {
+        class.grade_one(student, interim)
+    })
 }
 
 /// Grades these stages of `course` without the repository, as `raft-grader` does. Returns whether
@@ -190,8 +203,8 @@ pub(crate) fn grade_engines(
         &all,
         options,
         |_| 1,
-        |student| {
-            let graded = stages.grade(student)?;
+        |student, interim| {
+            let graded = stages.grade(student, interim)?;
             Ok(Score::new(student, graded.tasks, graded.notes))
         },
     )
@@ -204,10 +217,11 @@ fn read<'a>(
     has_tasks: bool,
     options: &GradeOptions,
 ) -> Result<Submissions<'a>, Failure> {
-    let all = handed_in::read(root, known, options)?;
+    let mut all = handed_in::read(root, known, options)?;
+    results::prepare(&mut all, options)?;
     // Print the notes before grading, so that the teacher can unpack a forgotten archive without
     // waiting for the scores.
-    for note in &all.notes {
+    for note in all.problems.iter().chain(&all.notes) {
         eprintln!("{}", table::shown(note));
     }
     let has_work = |it: &Student<'_>| {
@@ -307,7 +321,7 @@ impl<'a> Class<'a, '_> {
         is_asked && answer.is_begun() && answer.text.is_ok()
     }
 
-    fn grade_one(&self, student: &Student<'a>) -> Result<Score, Failure> {
+    fn grade_one(&self, student: &Student<'a>, interim: Interim<'_>) -> Result<Score, Failure> {
         let texts = student
             .answers
             .iter()
@@ -326,7 +340,7 @@ impl<'a> Class<'a, '_> {
         }
         let mut notes = Vec::new();
         if let Some(stages) = &self.stages {
-            let graded = stages.grade(student)?;
+            let graded = stages.grade(student, &|it| interim([tasks.clone(), it].concat()))?;
             tasks.extend(graded.tasks);
             notes = graded.notes;
         }
@@ -361,97 +375,5 @@ impl<'a> Class<'a, '_> {
     fn try_all<'t>(&self, task: &'t Task, program: &Path) -> Result<Vec<Trial<'t>>, Failure> {
         let scratch = self.builder.bench.scratch()?;
         witness::try_all(task, program, self.options.limit, &scratch)
-    }
-}
-
-/// Grades each student, and shows and writes the scores. `answers` counts what a student has to be
-/// graded, for the estimate of the time left. Returns whether every answer could be graded.
-fn grade_class<'a>(
-    all: &Submissions<'a>,
-    options: &GradeOptions,
-    answers: impl Fn(&Student<'_>) -> u32,
-    grade_one: impl Fn(&Student<'a>) -> Result<Score, Failure>,
-) -> Result<bool, Failure> {
-    let students = &all.students;
-    let out = match &options.out {
-        Some(out) => out,
-        // The student's folder is only read.
-        None if all.is_single => Path::new(""),
-        None => &options.submissions,
-    };
-    let files = &OWN_FILES[..OWN_FILES.len() - usize::from(students.len() > 1)];
-    let files: Vec<_> = files.iter().map(|name| out.join(name)).collect();
-    let work = |students: &[Student<'_>]| students.iter().map(&answers).sum::<u32>();
-    let mut scores = Scores {
-        is_complete: false,
-        limit: options.limit.as_secs(),
-        notes: all.notes.clone(),
-        students: Vec::new(),
-    };
-    if all.is_single {
-        eprintln!(
-            "Grading {} as one submission.",
-            options.submissions.display()
-        );
-    } else {
-        eprintln!(
-            "Grading the class. Students: {}, answers: {}.",
-            students.len(),
-            work(students)
-        );
-    }
-    let began = Instant::now();
-    for (number, student) in (1..).zip(students) {
-        let score = grade_one(student)?;
-        let (done, open) = (work(&students[..number]), work(&students[number..]));
-        let left = began.elapsed() * open / done.max(1);
-        let not_graded = match score.not_graded {
-            0 => String::new(),
-            count => format!(", {count} not graded"),
-        };
-        eprintln!(
-            "{number:3} of {}  {}: {} of {} claims hold{not_graded}{}",
-            students.len(),
-            table::shown(&score.name),
-            score.held,
-            score.claims,
-            in_words(left)
-        );
-        scores.students.push(score);
-        scores.is_complete = number == students.len();
-        write(&files, &scores)?;
-    }
-    let seconds = began.elapsed().as_secs();
-    eprintln!("It took {seconds} seconds.\n");
-    table::show(&scores);
-    let names: Vec<_> = files.iter().map(|it| it.display().to_string()).collect();
-    say!("\nWritten: {}", names.join(", "));
-    Ok(scores.students.iter().all(|score| score.not_graded == 0))
-}
-
-/// Writes the scores so far to `files`, which are in the order of `OWN_FILES`. Called after each
-/// student, so that Ctrl-C loses nothing.
-fn write(files: &[PathBuf], scores: &Scores) -> Result<(), Failure> {
-    let failed = |error: &dyn Error| Failure::Failed(format!("cannot write the scores: {error}"));
-    let json = serde_json::to_string_pretty(scores).map_err(|error| failed(&error))?;
-    let junit = junit::junit(scores, SystemTime::now()).map_err(|error| failed(&error))?;
-    let results = scores
-        .students
-        .first()
-        .map(|it| format!("{:#}\n", gradescope::results(it)));
-    let texts = [csv::csv(scores), json + "\n", junit]
-        .into_iter()
-        .chain(results);
-    files
-        .iter()
-        .zip(texts)
-        .try_for_each(|(file, text)| progress::write(file, text))
-}
-
-fn in_words(left: Duration) -> String {
-    match left.as_secs() {
-        0 => String::new(),
-        seconds @ 1..=90 => format!(" (about {seconds} s left)"),
-        seconds => format!(" (about {} min left)", seconds.div_ceil(60)),
     }
 }

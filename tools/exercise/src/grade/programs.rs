@@ -8,9 +8,10 @@ use std::path::{self, Path, PathBuf};
 use super::engines::{self, Form, SCRIPT};
 use super::handed_in::Student;
 use super::project::{Library, Project};
+use super::results::Interim;
 use super::scores::{State, TaskScore};
 use super::search::{Answer, listed};
-use super::{GradeOptions, errors};
+use super::{GradeOptions, copies, errors, stages};
 use crate::catalogue::Task;
 use crate::course::{Language, Program, quoted};
 use crate::failure::Failure;
@@ -51,6 +52,7 @@ pub(super) struct Programs<'a> {
     /// The stages to grade, with their claims filled in.
     pub(super) stages: &'a [Task],
     pub(super) options: &'a GradeOptions,
+    pub(super) interim: Interim<'a>,
 }
 
 impl Programs<'_> {
@@ -252,11 +254,10 @@ impl Programs<'_> {
             .filter(|it| !matches!(it.form, Form::Script))
             .or(source)
             .or(way.answer);
-        let mut tasks = Vec::new();
-        for stage in self.stages {
-            let scored = program.scores(&way.folder, stage, &self.options.trial());
-            tasks.push(TaskScore::of_stage(stage, answer, scored)?);
-        }
+        let copied =
+            source.and_then(|it| copies::stage_of(it.form.language()?, it.text.as_ref().ok()?));
+        let run = |stage: &Task| program.scores(&way.folder, stage, &self.options.trial());
+        let tasks = stages::score_each(self.stages, answer, copied, run, self.interim)?;
         let mut notes = Vec::new();
         let is_used = |it: &&Answer<'_>| {
             [answer, way.answer]

@@ -183,10 +183,11 @@ impl<'a> Project<'a> {
         loop {
             let mut entries = handed_in::entries(&folder)?;
             entries.retain(|it| {
-                !WalkDir::new(&it.path)
-                    .into_iter()
-                    .flatten()
-                    .all(|it| is_document(&it))
+                !names::is_hidden(&it.name)
+                    && !WalkDir::new(&it.path)
+                        .into_iter()
+                        .flatten()
+                        .all(|it| is_document(&it))
             });
             match entries.pop() {
                 Some(only) if entries.is_empty() && only.is_folder => {

@@ -11,7 +11,7 @@ use super::handed_in::Student;
 use super::known::Likeness;
 use super::search::Answer;
 use super::witness::Trial;
-use crate::catalogue::{Claim, Task, Wrong};
+use crate::catalogue::{COURSE, Claim, Task, Wrong};
 use crate::claims::Outcome;
 use crate::course::{Scored, Verdict};
 use crate::failure::Failure;
@@ -51,7 +51,7 @@ pub(crate) struct Score {
     pub(crate) notes: Vec<String>,
 }
 
-#[derive(Debug, Serialize)]
+#[derive(Clone, Debug, Serialize)]
 pub(crate) struct TaskScore {
     /// The task's number, such as `01.2`.
     pub(crate) task: String,
@@ -61,7 +61,7 @@ pub(crate) struct TaskScore {
     /// folder, the path is relative to the folder with all submissions.
     #[serde(serialize_with = "as_text")]
     pub(crate) file: Option<PathBuf>,
-    /// Whether the answer is the book's own solution, word for word.
+    /// Whether the answer is the book's own solution.
     pub(crate) is_the_solution: bool,
     pub(crate) held: usize,
     pub(crate) claims: Vec<ClaimScore>,
@@ -94,7 +94,7 @@ impl State {
     }
 }
 
-#[derive(Debug, Serialize)]
+#[derive(Clone, Debug, Serialize)]
 pub(crate) struct ClaimScore {
     /// The test's name.
     pub(crate) test: String,
@@ -117,16 +117,23 @@ impl Score {
         mut tasks: Vec<TaskScore>,
         notes: Vec<String>,
     ) -> Self {
-        // An answer that was not found may still have been handed in.
         for task in &mut tasks {
-            if let Some(obstacle) = student.obstacles.first()
-                && matches!(task.state, State::Missing | State::NotBegun)
-            {
-                task.leave_open(obstacle);
-            } else if let Some(packed) = &student.packed {
+            let is_its =
+                |it: &Task| it.id() == task.task || it.is_stage() && task.task.starts_with(COURSE);
+            // A zero must not depend on which version the grader has chosen.
+            let rival = student
+                .rivals
+                .iter()
+                .find(|it| task.held == 0 && is_its(it.0));
+            // An answer that was not found may still have been handed in.
+            let is_absent = matches!(task.state, State::Missing | State::NotBegun);
+            let obstacle = student.obstacles.first().filter(|_| is_absent);
+            if let Some(why) = student.crowd.as_ref().or(obstacle) {
+                task.leave_open(why);
+            } else if let Some(doubt) = student.packed.as_ref().or(rival.map(|it| &it.1)) {
                 let mut claims = std::mem::take(&mut task.claims);
                 for claim in claims.iter_mut().filter(|it| it.is_graded && !it.holds) {
-                    claim.leave_open(packed);
+                    claim.leave_open(doubt);
                 }
                 task.set_claims(claims);
             }
@@ -173,7 +180,7 @@ impl Score {
                 copied.join(", ")
             ));
         }
-        let is_new = |note: &&String| reasons.iter().all(|it| it.0 != *note);
+        let is_new = |note: &&String| reasons.iter().all(|it| !it.0.starts_with(*note));
         remarks.extend(self.notes.iter().filter(is_new).cloned());
         remarks
     }
@@ -255,8 +262,9 @@ impl TaskScore {
     /// Records that no claim could be tested.
     pub(super) fn leave_open(&mut self, why: &str) {
         (self.state, self.why) = (State::NotGraded, Some(shortened(why)));
+        self.held = 0;
         for claim in &mut self.claims {
-            claim.is_graded = false;
+            (claim.holds, claim.is_graded) = (false, false);
         }
     }
 

@@ -2,7 +2,8 @@
 //! folder `exercises`, a chapter's folder, a project in any language, or single files.
 //!
 //! The rules: symbolic links are not followed, files that are too large to be an answer are not
-//! read, and notes tell the teacher about files that were not graded.
+//! read, and notes tell the teacher about files that were not graded. Whatever may hold an answer
+//! that the search cannot use is an *obstacle*, and turns "not handed in" into "not graded".
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -13,9 +14,8 @@ use toml::Table;
 use super::engines::{self, Form};
 use super::handed_in::Student;
 use super::known::{self, Known, Label, Likeness};
-use super::names;
+use super::{names, versions};
 use crate::catalogue::{FOLDER, Task};
-use crate::code;
 use crate::text;
 
 /// The maximum size of an answer, in bytes.
@@ -24,11 +24,23 @@ pub(super) const MAX_BYTES: u64 = 1 << 20;
 const MAX_DEPTH: usize = 16;
 pub(super) const MAX_ENTRIES: usize = 50_000;
 /// Inside a crate, these folders contain files that came with the repository, not answers.
-const NOT_ANSWERS: [&str; 8] = [
-    "tests", "tasks", "benches", "examples", "stages", "api", "grader", "host",
+const NOT_ANSWERS: [&str; 9] = [
+    "kernel", "tests", "tasks", "benches", "examples", "stages", "api", "grader", "host",
 ];
-/// Folders with generated files, and the repository's sample class.
-pub(super) const SKIPPED: [&str; 6] = [
+/// The book's own folders in a copy of the whole repository.
+pub(super) const OF_THE_BOOK: [&str; 8] = [
+    "book",
+    "chapters",
+    "demos",
+    "labs",
+    "raft-kernel",
+    "raft-kv",
+    "raft-node",
+    "tools",
+];
+/// Folders with generated files, the versions that `reset` has discarded, and the sample class.
+pub(super) const SKIPPED: [&str; 7] = [
+    ".progress",
     "target",
     "vendor",
     "node_modules",
@@ -58,6 +70,31 @@ impl Answer<'_> {
     pub(crate) fn is_begun(&self) -> bool {
         self.likeness != Likeness::Starter
     }
+
+    pub(super) fn is_hidden(&self) -> bool {
+        self.file
+            .iter()
+            .any(|it| names::is_hidden(&it.to_string_lossy()))
+    }
+}
+
+/// What the folders above a file say about it.
+#[derive(Clone, Copy, Default)]
+pub(super) struct Place {
+    chapter: Option<u32>,
+    depth: usize,
+    scope: Scope,
+}
+
+/// Which files of a folder are considered.
+#[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
+enum Scope {
+    #[default]
+    All,
+    /// The folder has another purpose, so only what is evidently an answer.
+    Evident,
+    /// The same, but nothing in Rust: the book has its own answers here.
+    Engines,
 }
 
 /// A search through one student's submission.
@@ -79,6 +116,9 @@ pub(crate) struct Search<'a, 'b> {
     sources: Vec<String>,
     /// Files that are neither answers nor part of a crate.
     others: Vec<String>,
+    /// Those of them that may be an answer in a form that the grader does not know.
+    candidates: Vec<String>,
+    code: Vec<PathBuf>,
     entries: usize,
 }
 
@@ -100,6 +140,8 @@ impl<'a, 'b> Search<'a, 'b> {
             sources: Vec::new(),
             notes: Vec::new(),
             others: Vec::new(),
+            candidates: Vec::new(),
+            code: Vec::new(),
             entries: 0,
         }
     }
@@ -114,7 +156,10 @@ impl<'a, 'b> Search<'a, 'b> {
                 .filter(|_| parts.next().is_some())
                 .map(|it| it.as_os_str().to_owned())
         };
-        let begun = self.found.iter().filter(|it| it.is_begun());
+        let begun = self
+            .found
+            .iter()
+            .filter(|it| it.is_begun() && !it.is_hidden());
         let firsts = begun.map(|it| (it.task.key(), folder(it)));
         let mut firsts: Vec<_> = firsts.filter(|it| it.1.is_some()).collect();
         firsts.sort();
@@ -122,11 +167,25 @@ impl<'a, 'b> Search<'a, 'b> {
         firsts.windows(2).any(|pair| pair[0].0 == pair[1].0)
     }
 
-    /// Whether there are answers, and all of them are directly in the folder.
+    /// Whether there are answers, all directly in the folder, and not `anna.py` beside `ben.py`.
     pub(crate) fn is_flat(&self) -> bool {
         let is_at_top = |it: &Answer<'_>| it.file.components().count() == 1;
+        let is_renamed = |it: &&Answer<'_>| {
+            let stem = it.file.file_stem().map(|it| it.to_string_lossy());
+            it.is_begun()
+                && it.form.is_main()
+                && it.form.rank() == Form::Rust.rank()
+                && stem.is_some_and(|stem| !stem.starts_with(&it.task.name))
+        };
+        let renamed: Vec<_> = self
+            .found
+            .iter()
+            .filter(is_renamed)
+            .map(|it| it.task.key())
+            .collect();
         self.found.iter().any(is_at_top)
-            && self.found.iter().all(|it| is_at_top(it) || !it.is_begun())
+            && (self.found.iter()).all(|it| is_at_top(it) || !it.is_begun() || it.is_hidden())
+            && BTreeSet::from_iter(&renamed).len() == renamed.len()
     }
 
     /// Gives the student the answers and the notes. `has_command` says whether there is a `--run`.
@@ -144,32 +203,24 @@ impl<'a, 'b> Search<'a, 'b> {
                 listed(&self.others)
             ));
         }
-        self.found.sort_by_key(|it| it.form.rank());
-        for Known { task, .. } in self.known {
-            let is_its = |answer: &Answer<'_>| answer.task.key() == task.key();
-            while let Some(rank) = self
-                .found
-                .iter()
-                .find(|it| is_its(it))
-                .map(|it| it.form.rank())
-            {
-                let versions = self
-                    .found
-                    .extract_if(.., |it| is_its(it) && it.form.rank() == rank);
-                student
-                    .answers
-                    .extend(choose(task, versions.collect(), &mut self.notes));
-            }
+        if !self.candidates.is_empty() {
+            let files = listed(&self.candidates);
+            self.obstacles
+                .push(format!("not recognized as an answer: {files}"));
         }
-        self.notes.dedup();
         student.notes = self.notes;
+        for Known { task, .. } in self.known {
+            let its = self.found.extract_if(.., |it| it.task.key() == task.key());
+            versions::keep(task, its.collect(), student);
+        }
+        student.notes.dedup();
+        student.code = self.code;
         student.obstacles = self.obstacles;
         student.packed = self.packed;
         student.sources = self.sources;
     }
 
-    /// Searches a folder. `chapter` is the chapter suggested by the names of the parent folders.
-    pub(crate) fn look_into(&mut self, folder: &Path, chapter: Option<u32>, depth: usize) {
+    pub(super) fn look_into(&mut self, folder: &Path, place: Place) {
         let entries = match fs::read_dir(folder) {
             Ok(entries) => entries.flatten(),
             Err(error) => return self.obstacle(folder, &format!("cannot be read: {error}")),
@@ -179,7 +230,7 @@ impl<'a, 'b> Search<'a, 'b> {
         let is_crate = folder.join("Cargo.toml").is_file();
         let is_repository = is_crate && folder.join(FOLDER).is_dir();
         let has_sources = is_crate || folder.join("src").is_dir();
-        let chapter = self.chapter_of_crate(folder).or(chapter);
+        let chapter = self.chapter_of_crate(folder).or(place.chapter);
         for entry in entries {
             self.entries += 1;
             if self.entries > MAX_ENTRIES {
@@ -197,32 +248,65 @@ impl<'a, 'b> Search<'a, 'b> {
                 continue;
             };
             let path = entry.path();
-            if names::is_litter(&name) {
+            if names::is_litter(&name, kind.is_dir()) {
                 continue;
             }
             if kind.is_dir() {
-                // In a copy of the whole repository, only the folder `exercises` contains answers.
-                // Other folders have files with the same names.
-                let is_elsewhere = is_repository && name != FOLDER;
-                let is_beside = has_sources && NOT_ANSWERS.contains(&name.as_str());
-                if is_elsewhere || is_beside || SKIPPED.contains(&name.as_str()) {
+                if SKIPPED.contains(&&*name) {
                     continue;
                 }
-                if depth == MAX_DEPTH {
+                if place.depth == MAX_DEPTH {
                     self.obstacle(&path, "was not searched, because it is nested too deeply");
                     continue;
                 }
-                let chapter = self.known_chapter(names::chapter(&name)).or(chapter);
-                self.look_into(&path, chapter, depth + 1);
+                let is_the_books = is_repository && OF_THE_BOOK.contains(&&*name)
+                    || has_sources && NOT_ANSWERS.contains(&&*name);
+                // The chapters have readers keep their programs and data in the repository.
+                let is_the_readers = is_repository && ["mine", "data"].contains(&&*name);
+                let scope = if is_the_books {
+                    Scope::Engines
+                } else if is_the_readers || names::is_hidden(&name) {
+                    Scope::Evident
+                } else {
+                    Scope::All
+                };
+                let inside = Place {
+                    chapter: self.known_chapter(names::chapter(&name)).or(chapter),
+                    depth: place.depth + 1,
+                    scope: scope.max(place.scope),
+                };
+                self.look_into(&path, inside);
             } else if kind.is_file() {
-                self.look_at(&path, &name, chapter, is_crate);
-            } else {
+                if self.is_in(place.scope, &path, &name) {
+                    self.look_at(&path, &name, chapter, is_crate);
+                }
+            } else if place.scope == Scope::All {
                 self.obstacle(
                     &path,
                     "was not graded, because it is a link, not a regular file",
                 );
             }
         }
+    }
+
+    fn is_in(&self, scope: Scope, path: &Path, name: &str) -> bool {
+        let is_rust = path.extension().is_some_and(|it| it == "rs");
+        match scope {
+            Scope::All => true,
+            Scope::Engines if is_rust => false,
+            Scope::Evident if name == engines::SCRIPT || names::archive(name).is_some() => true,
+            _ => {
+                engines::is_source(name)
+                    && read_answer(path).is_ok_and(|it| self.is_evident(&it, is_rust))
+            }
+        }
+    }
+
+    /// Whether this text contains an answer, whatever its file is called.
+    fn is_evident(&self, text: &str, is_rust: bool) -> bool {
+        self.known.iter().any(|it| it.has_title(text))
+            || known::is_engine(text)
+            || !is_rust && engines::speaks(text)
     }
 
     /// Looks at a file. `name` is its name without the prefix that identifies the student.
@@ -247,8 +331,8 @@ impl<'a, 'b> Search<'a, 'b> {
             return;
         }
         let Some(stem) = names::code(name) else {
-            if !is_in_crate {
-                self.others.push(self.below(path).display().to_string());
+            if !is_in_crate || self.is_named(name) {
+                self.note_other(path, name);
             }
             return;
         };
@@ -269,9 +353,15 @@ impl<'a, 'b> Search<'a, 'b> {
             if label.is_rust && engines::speaks(content) {
                 self.sources.push(self.below(path).display().to_string());
             }
-            let is_support = self.support.contains(name) || is_in_crate && !label.is_rust;
+            // `raft-grader` does not know the files of the exercises' crates.
+            let is_exercise = ["../tasks", "../stages"]
+                .iter()
+                .any(|it| path.with_file_name(it).is_dir());
+            let is_support = self.support.contains(name)
+                || self.support.is_empty() && is_exercise
+                || is_in_crate && !label.is_rust;
             if !is_support {
-                self.note_unknown(path, label, text.err());
+                self.note_unknown(path, name, label, text.err());
             }
             return;
         };
@@ -322,6 +412,9 @@ impl<'a, 'b> Search<'a, 'b> {
         if forms.is_empty() && is_source && !is_of_starter {
             self.sources.push(self.below(path).display().to_string());
         }
+        if is_source && !is_of_starter {
+            self.code.push(path.to_owned());
+        }
         let is_taken = is_of_starter || is_source && !forms.is_empty();
         for form in forms {
             self.found.push(Answer {
@@ -342,7 +435,7 @@ impl<'a, 'b> Search<'a, 'b> {
 }
 
 impl Search<'_, '_> {
-    fn note_unknown(&mut self, path: &Path, label: Label<'_>, why: Option<String>) {
+    fn note_unknown(&mut self, path: &Path, name: &str, label: Label<'_>, why: Option<String>) {
         let tasks = self.known.iter().filter(|it| it.is_named(label.stem));
         let tasks: Vec<_> = tasks.map(|it| it.task.id()).collect();
         if label.is_rust && !tasks.is_empty() {
@@ -353,13 +446,32 @@ impl Search<'_, '_> {
                      with the chapter's number, such as 01"
                 )
             };
-            match why {
-                Some(why) => self.note(path, &why),
-                None => self.obstacle(path, &unclear()),
-            }
+            self.obstacle(path, &why.unwrap_or_else(unclear));
         } else {
-            self.others.push(self.below(path).display().to_string());
+            self.note_other(path, name);
         }
+    }
+
+    fn note_other(&mut self, path: &Path, name: &str) {
+        let file = self.below(path).display().to_string();
+        let has_code = || {
+            let is_rust = |text: &str| text.contains("pub fn ");
+            read_answer(path).is_ok_and(|it| is_rust(&it) || self.is_evident(&it, false))
+        };
+        let is_candidate = !names::is_document(&names::plain(name))
+            || names::is_typed_in(name)
+            || self.is_named(name)
+            || has_code();
+        // The grader leaves its page beside an engine.
+        if is_candidate && name != "run.html" {
+            self.candidates.push(file.clone());
+        }
+        self.others.push(file);
+    }
+
+    fn is_named(&self, name: &str) -> bool {
+        let stem = name.rsplit_once('.').map_or(name, |it| it.0);
+        self.known.iter().any(|it| it.is_named(stem))
     }
 
     fn known_chapter(&self, number: Option<u32>) -> Option<u32> {
@@ -396,75 +508,6 @@ pub(super) fn listed(names: &[String]) -> String {
         0 => shown.join(", "),
         more => format!("{} and {more} more", shown.join(", ")),
     }
-}
-
-/// Chooses between several versions of an answer. The criteria, most important first: the file is
-/// readable; it differs from the starter; a program begins in it; it has the task's original file name; it has that name
-/// in a `src` folder; it is less deeply nested. In a tie, the file with the highest number in its
-/// name wins, because it is probably the latest version.
-fn choose<'a>(
-    task: &Task,
-    mut versions: Vec<Answer<'a>>,
-    notes: &mut Vec<String>,
-) -> Option<Answer<'a>> {
-    versions.sort_by_cached_key(|answer| {
-        let name = match &answer.form {
-            Form::Rust => format!("{}.rs", task.name).into(),
-            Form::Source { language, .. } => language.file.into(),
-            Form::Script => engines::SCRIPT.into(),
-            Form::Named(path) => path.file_name().unwrap_or_default().to_owned(),
-        };
-        let file = answer.file.file_name().unwrap_or_default();
-        let is_named = file.eq_ignore_ascii_case(&name);
-        let is_in_place = answer.file.ends_with(Path::new("src").join(&name));
-        let rank = (
-            answer.text.is_ok(),
-            answer.is_begun(),
-            answer.form.is_main(),
-            is_named,
-            is_in_place,
-        );
-        let depth = answer.file.components().count();
-        (
-            rank,
-            std::cmp::Reverse(depth),
-            names::numbered(&answer.file.to_string_lossy()),
-        )
-    });
-    let first = versions.pop()?;
-    // Neither an identical copy nor another file of the same program is another version.
-    let is_other = |it: &&Answer<'_>| match (&it.form, &first.form, &it.text, &first.text) {
-        (Form::Named(one), Form::Named(other), ..) if one != other => false,
-        (form, chosen, ..)
-            if !form.is_main()
-                && chosen.is_main()
-                && form.language().map(|it| it.file) == chosen.language().map(|it| it.file) =>
-        {
-            false
-        }
-        (Form::Rust, _, Ok(one), Ok(other)) => it.is_begun() && !code::is_same(one, other),
-        (.., Ok(one), Ok(other)) => it.is_begun() && one != other,
-        _ => true,
-    };
-    let others: Vec<_> = versions
-        .iter()
-        .rev()
-        .filter(is_other)
-        .map(|it| it.file.display().to_string())
-        .collect();
-    if !others.is_empty() {
-        notes.push(format!(
-            "{} was handed in more than once: {} was graded, not {}",
-            if task.is_stage() {
-                "the engine".to_owned()
-            } else {
-                task.id()
-            },
-            first.file.display(),
-            others.join(", ")
-        ));
-    }
-    Some(first)
 }
 
 /// Reads a file, or says why it cannot be graded.

@@ -4,18 +4,21 @@
 use super::engines::{Form, SCRIPT};
 use super::handed_in::Student;
 use super::programs::{Graded, Programs};
+use super::results::Interim;
 use super::scores::{State, TaskScore};
 use super::search::{Answer, listed};
 use super::{GradeOptions, errors};
 use crate::catalogue::{Claim, Task};
 use crate::check::Workspace;
-use crate::course::{Built, Check, Grader, Profile, Program, Verdict};
+use crate::course::{Built, Check, Grader, Profile, Program, Scored, Verdict};
 use crate::failure::Failure;
 use crate::{code, text};
 
 /// A stage may take this many times as long as a task of a chapter. The grader limits each call of
 /// an engine, so reaching this limit proves no mistake, and leaves the remaining claims open.
 pub(super) const LIMIT_FACTOR: u32 = 60;
+/// What remains in `results.json` if grading never gets to the end of a stage.
+const STOPPED: &str = "grading was stopped, or ran out of time, before this stage ended";
 
 /// The stages to grade.
 pub(crate) struct Stages<'a> {
@@ -108,8 +111,13 @@ impl<'a> Stages<'a> {
     }
 
     /// Returns a score for each stage, and notes for the teacher.
-    pub(super) fn grade(&self, student: &Student<'_>) -> Result<Graded, Failure> {
-        match self.try_to_grade(student) {
+    pub(super) fn grade(
+        &self,
+        student: &Student<'_>,
+        interim: Interim<'_>,
+    ) -> Result<Graded, Failure> {
+        interim(self.untried(None, State::NotGraded, Some(STOPPED)).tasks)?;
+        match self.try_to_grade(student, interim) {
             Err(Failure::Failed(why)) => {
                 Ok(self.untried(student.engines().next(), State::NotGraded, Some(&why)))
             }
@@ -117,7 +125,7 @@ impl<'a> Stages<'a> {
         }
     }
 
-    fn try_to_grade(&self, student: &Student<'_>) -> Result<Graded, Failure> {
+    fn try_to_grade(&self, student: &Student<'_>, interim: Interim<'_>) -> Result<Graded, Failure> {
         let mut as_program = None;
         if let Some(grader) = &self.program {
             let (stages, options) = (&self.asked[..], self.options);
@@ -125,6 +133,7 @@ impl<'a> Stages<'a> {
                 grader,
                 stages,
                 options,
+                interim,
             }
             .grade(student)?;
         }
@@ -134,7 +143,7 @@ impl<'a> Stages<'a> {
         match (as_program, in_rust) {
             (Some(graded), in_rust) if graded.has_started() || in_rust.is_none() => Ok(graded),
             (as_program, Some(answer)) => {
-                let mut graded = self.grade_rust(answer)?;
+                let mut graded = self.grade_rust(answer, interim)?;
                 if let Some(other) = student
                     .engines()
                     .find(|it| it.is_begun() && it.path != answer.path)
@@ -158,7 +167,7 @@ impl<'a> Stages<'a> {
         }
     }
 
-    fn grade_rust(&self, answer: &Answer<'_>) -> Result<Graded, Failure> {
+    fn grade_rust(&self, answer: &Answer<'_>, interim: Interim<'_>) -> Result<Graded, Failure> {
         let Some(Rust { grader, solutions }) = &self.rust else {
             return Err(Failure::Failed(format!(
                 "{} is in Rust, which needs the repository. Grade the class with `cargo exercise grade`",
@@ -180,17 +189,15 @@ impl<'a> Stages<'a> {
                 });
             }
         };
-        // Continuing from a solution is part of the course, so only the stages that it solves count
-        // as copied.
-        let copied = solutions.iter().rposition(|it| code::is_copy(text, it));
-        let mut tasks = Vec::new();
-        for stage in &self.asked {
-            let scored = engine.scores(stage, &self.options.trial());
-            let mut score = TaskScore::of_stage(stage, Some(answer), scored)?;
-            score.is_the_solution =
-                copied.is_some_and(|place| stage.about.number as usize <= place + 1);
-            tasks.push(score);
-        }
+        let copied = (1..).zip(solutions).find(|it| code::is_same(text, it.1));
+        let run = |stage: &Task| engine.scores(stage, &self.options.trial());
+        let tasks = score_each(
+            &self.asked,
+            Some(answer),
+            copied.map(|it| it.0),
+            run,
+            interim,
+        )?;
         let notes = Vec::new();
         Ok(Graded { tasks, notes })
     }
@@ -202,6 +209,26 @@ impl<'a> Stages<'a> {
             notes: Vec::new(),
         }
     }
+}
+
+/// Scores an engine in each stage. `copied` is the stage whose solution it is, if any.
+pub(super) fn score_each(
+    stages: &[Task],
+    answer: Option<&Answer<'_>>,
+    copied: Option<u32>,
+    run: impl Fn(&Task) -> Result<Scored, Failure>,
+    interim: Interim<'_>,
+) -> Result<Vec<TaskScore>, Failure> {
+    let open = |stage| TaskScore::untried(stage, None, State::NotGraded, Some(STOPPED.to_owned()));
+    let mut tasks: Vec<_> = stages.iter().map(open).collect();
+    for (place, stage) in stages.iter().enumerate() {
+        tasks[place] = TaskScore::of_stage(stage, answer, run(stage))?;
+        // Continuing from a solution is part of the course, so only the stages that it solves count
+        // as copied.
+        tasks[place].is_the_solution = Some(stage.about.number) <= copied;
+        interim(tasks.clone())?;
+    }
+    Ok(tasks)
 }
 
 /// A copy of `stage` with a claim for each of its checks.

@@ -72,8 +72,10 @@ impl School {
             let answers = answers.map(|it| format!(" {}={}", it.task.id(), it.file.display()));
             lines.push(format!("{}:{}", student.name, answers.collect::<String>()));
             lines.extend(student.notes);
+            lines.extend(student.crowd);
         }
         lines.extend(all.notes);
+        lines.extend(all.problems);
         lines
     }
 }
@@ -243,7 +245,7 @@ fn one_of_several_versions_is_graded_and_the_others_are_named() {
         told(&[
             ("try 9/ready_loop.rs", &one),
             ("try 10/ready_loop.rs", &two)
-        ]),
+        ])[..2],
         more("try 10/ready_loop.rs", "try 9/ready_loop.rs")
     );
     // An answer is preferred to an untouched starter, and a readable file to an unreadable one.
@@ -299,7 +301,7 @@ fn every_file_that_is_not_graded_is_named() {
             "ready_loop.rs cannot be graded: the byte 0xE9 is not valid UTF-8 (line 1, column 7). \
              Save the file as UTF-8",
             "finn.rs is not in a student's folder. If it is an answer, move it into a folder with \
-             the student's name and grade again",
+             the student's name; otherwise remove it",
         ]
     );
 }
@@ -384,7 +386,7 @@ fn one_submission_is_told_from_a_class() {
     assert!(
         told.last()
             .unwrap()
-            .contains("seems to contain the submissions of several students"),
+            .contains("there are answers in anna, ben"),
         "{told:?}"
     );
 }

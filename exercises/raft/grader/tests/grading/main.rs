@@ -2,6 +2,10 @@
 
 #![cfg(all(unix, feature = "programs"))]
 
+mod gradebook;
+mod gradescope;
+mod overlooked;
+
 use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -11,10 +15,10 @@ use harness::needs;
 use serde_json::Value;
 use tempfile::TempDir;
 
-const PYTHON: &str = include_str!("../../python/solution.py");
-const STARTER: &str = include_str!("../../python/raft.py");
-const LIBRARY: &str = include_str!("../../python/course.py");
-const GO: &str = include_str!("../../go/solution/raft.go");
+const PYTHON: &str = include_str!("../../../python/solution.py");
+const STARTER: &str = include_str!("../../../python/raft.py");
+const LIBRARY: &str = include_str!("../../../python/course.py");
+const GO: &str = include_str!("../../../go/solution/raft.go");
 /// An engine that starts and fails every claim at once. It is enough to show that a file was found.
 const QUITS: &str = "read l; echo '{\"protocol\":1}'\n";
 
@@ -165,11 +169,11 @@ fn an_engine_in_go_is_graded_although_the_command_is_for_python() {
         return;
     }
     let teacher = Teacher::of(&[
-        ("anna_1_11_raft.go", include_str!("../../go/raft.go")),
+        ("anna_1_11_raft.go", include_str!("../../../go/raft.go")),
         ("anna_1_12_raft-1.go", &from_windows(GO)),
         (
             "anna_1_13_course.go",
-            include_str!("../../go/course/course.go"),
+            include_str!("../../../go/course/course.go"),
         ),
     ]);
     let grader = teacher.command("class", &["--run", "python3 raft.py"]);
@@ -191,11 +195,11 @@ fn a_script_or_the_teachers_command_starts_any_other_language() {
     let says = [
         "anna 0/8",
         "ben 0/8",
-        "chris 0/8",
+        "chris ?",
         "dora -",
         "raft.sh was graded, not old/raft.sh",
     ];
-    teacher.expect(teacher.command("class", &["--run", "sh raft.sh"]), 0, &says);
+    teacher.expect(teacher.command("class", &["--run", "sh raft.sh"]), 1, &says);
 
     // This command names no file of the project, but one of the teacher's.
     let teacher = Teacher::of(&[
@@ -215,7 +219,10 @@ fn work_that_this_machine_cannot_run_is_not_a_zero_in_any_file() {
         ("anna/raft.py", PYTHON),
         ("ben/raft.go", GO),
         ("chris/raft.js", "// Mine."),
-        ("dora/raft.rs", include_str!("../../stages/1/solution.rs")),
+        (
+            "dora/raft.rs",
+            include_str!("../../../stages/1/solution.rs"),
+        ),
         ("emil/raft.zip", "PK"),
     ]);
     let mut grader = teacher.command("class", &[]);

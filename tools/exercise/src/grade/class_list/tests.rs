@@ -1,0 +1,138 @@
+use super::*;
+use crate::grade::names::sender;
+
+/// A platform's export with `@` for Zoë's mark, the name of her upload, and a third of the maximum.
+const EXPORTS: [(&str, &str, &str); 5] = [
+    (
+        "Student,ID,SIS Login ID,Section,Quiz (7),Raft (4711),Current Score (2026)\n\
+         ,,,,,Manual Posting,\n    Points Possible,,,,5.00,20.00,(read only)\n\
+         \"Li, \"\"Bo\"\"\",52,007,A,4.00,EX,80\n\"Núñez, Zoë\",1002,zn,A,,@,\n",
+        "núñezzoë_LATE_1002_52_2026.zip",
+        "6.67",
+    ),
+    (
+        "sep=;\nLastName;FirstName;ID;Section;Raft (4711)\nPoints Possible;;;;1.000,00\n\
+         Núñez;Zoë;1002;A;@",
+        "z_1002_text.html",
+        "333,33",
+    ),
+    (
+        "Identifier,\"Full name\",Status,Grade,\"Maximum grade\",\"Last modified (grade)\"\n\
+         \"Participant 1\",Bo,\"two\nlines\",,30.00,-\n\"Participant 11\",\"Zoë Núñez\",,@,30.00,-\n",
+        "Zo#U00eb Nu\u{301}n\u{303}ez_11_assignsubmission_file",
+        "10",
+    ),
+    (
+        "ID,Name,Matrikel,Status,Bewertung,Bestwertung,Änderbar,\"Zuletzt geändert (Bewertung)\"\n\
+         Teilnehmer/in11,Zoë,123,,@,\"10,00\",Ja,-\n",
+        "Teilnehmer_in_11_assignsubmission_file_",
+        "\"3,33\"",
+    ),
+    (
+        "\"Last Name\"\t\"First Name\"\t\"Username\"\t\"Total [Total Pts: up to 9 Score] |1\"\t\
+         \"Raft [Total Pts: 9 Score] |2\"\n\"Núñez\"\t\"Zoë\"\t\"00123\"\t\"\"\t\"@\"\n",
+        "Raft_00123_attempt_2026-12-01-09-30-00_raft.py",
+        "3",
+    ),
+];
+
+fn parse(file: impl AsRef<[u8]>, column: Option<&str>) -> Result<ClassList, String> {
+    ClassList::parse(Path::new("list.csv"), file.as_ref(), column)
+}
+
+fn export(number: usize, mark: &str) -> String {
+    EXPORTS[number].0.replace('@', mark)
+}
+
+fn filled(list: &ClassList, upload: &str, mark: Mark) -> (Vec<u8>, Vec<String>) {
+    let row = list.row_of(&sender(upload).unwrap()).expect(upload);
+    list.fill(&[(row, mark)].into())
+}
+
+fn as_saved(text: &str) -> Vec<Vec<u8>> {
+    let marked = format!("\u{feff}{}", text.replace('\n', "\r\n"));
+    vec![
+        text.into(),
+        text.replace('\n', "\r").into(),
+        text.chars().map(|it| it.try_into().unwrap()).collect(),
+        marked.encode_utf16().flat_map(u16::to_le_bytes).collect(),
+        marked.encode_utf16().flat_map(u16::to_be_bytes).collect(),
+        marked.into(),
+    ]
+}
+
+#[test]
+fn only_the_mark_changes_however_the_file_was_saved() {
+    for (number, (_, upload, third)) in EXPORTS.into_iter().enumerate() {
+        let [before, after] = ["", third].map(|it| as_saved(&export(number, it)));
+        for (before, after) in before.into_iter().zip(after) {
+            let list = parse(&before, Some("raft")).expect(upload);
+            let file = |mark| filled(&list, upload, mark).0;
+            assert_eq!(file(Mark::Share(1.0 / 3.0)), after, "{upload}");
+            assert_eq!(file(Mark::NotGraded), before, "{upload}");
+        }
+    }
+}
+
+#[test]
+fn a_row_that_ends_early_gets_its_mark_in_the_right_column() {
+    let list = parse(export(0, "").replace("A,,,", "A"), Some("4711")).unwrap();
+    let (file, _) = filled(&list, EXPORTS[0].1, Mark::Share(1.0));
+    assert!(file.ends_with(b"zn,A,,20\n"));
+}
+
+#[test]
+fn an_excuse_stays_and_a_replaced_mark_is_reported() {
+    let list = parse(export(0, "12.00"), Some("Raft (4711)")).unwrap();
+    let (file, _) = filled(&list, "li_52_9_raft.py", Mark::Share(1.0));
+    assert_eq!(file, export(0, "12.00").as_bytes());
+    let (_, lines) = filled(&list, EXPORTS[0].1, Mark::Share(1.0));
+    assert_eq!(lines[1], "Replaced an earlier mark: Núñez, Zoë 1002");
+}
+
+#[test]
+fn the_same_number_is_not_enough_for_a_group_or_another_platform() {
+    let list = parse(export(2, ""), None).unwrap();
+    for name in ["Team A_11_assignsubmission_file", "zoë_11_52_raft.py"] {
+        assert_eq!(list.row_of(&sender(name).unwrap()), None, "{name}");
+    }
+}
+
+#[test]
+fn a_file_that_cannot_be_filled_in_names_the_cause() {
+    for (file, cause) in [
+        (export(0, ""), "its name:\n  7  Quiz\n  4711  Raft"),
+        (export(1, "").replace("1.000,00", "1.000"), "has \"1.000\""),
+        (export(2, "").replace("Maximum grade", "Scale"), "a scale"),
+        (export(4, "").replace("Score", "Letter"), "9 Letter"),
+        ("PK\u{3}\u{4}\u{14}\0".into(), "save it as CSV"),
+        ("name,mark\nanna,\n".into(), "is not a gradebook"),
+    ] {
+        let error = parse(file, None).unwrap_err();
+        assert!(error.contains(cause), "{error}");
+    }
+}
+
+#[test]
+fn in_a_file_with_any_byte_damaged_no_other_cell_changes() {
+    let mut accepted = 0;
+    for whole in (0..EXPORTS.len()).map(|it| export(it, "").into_bytes()) {
+        for (at, byte) in (0..whole.len()).flat_map(|at| b"\",;\t\r\n\0\xFF".map(|it| (at, it))) {
+            let mut file = whole.clone();
+            file[at] = byte;
+            let Ok(list) = parse(&file, Some("Raft")) else {
+                continue;
+            };
+            let marks = list.students().map(|it| (it.0, Mark::Share(0.25)));
+            let again = parse(list.fill(&marks.collect()).0, Some("Raft")).unwrap();
+            let others = |list: &ClassList| -> Vec<Vec<String>> {
+                let columns = (0..20).filter(|it| *it != list.assignment.column);
+                let cells = |row: &Row| columns.clone().map(|it| row.cell(it).into()).collect();
+                list.sheet.rows.iter().map(cells).collect()
+            };
+            assert_eq!(others(&list), others(&again), "{}", file.escape_ascii());
+            accepted += 1;
+        }
+    }
+    assert!(accepted > 1000, "{accepted}");
+}

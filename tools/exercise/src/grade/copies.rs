@@ -1,0 +1,138 @@
+//! Notices identical code in any language, whatever its comments and layout.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+
+use super::engines::Form;
+use super::handed_in::Student;
+use super::names;
+use super::search::{Answer, listed, read_answer};
+use crate::code;
+use crate::course::Language;
+
+/// Students who write fewer characters of code than this may well write the same ones.
+const TELLING: usize = 300;
+
+/// A file's code, without comments and white space. Its `name` tells the language.
+pub(super) fn essence(name: &str, text: &str) -> String {
+    let plain = names::plain(name);
+    let ignored: &[_] = match plain.rsplit('.').next().unwrap_or_default() {
+        "rs" => return code::essence(text),
+        // Besides comments: docstrings, and the imports that differ between versions of the starter.
+        "py" => &[
+            ("#", "\n"),
+            ("\"\"\"", "\"\"\""),
+            ("'''", "'''"),
+            ("from course import (", "\n)"),
+        ],
+        "ex" | "exs" | "rb" | "sh" => &[("#", "\n")],
+        "clj" => &[(";", "\n")],
+        "erl" => &[("%", "\n")],
+        "hs" => &[("{-", "-}"), ("--", "\n")],
+        "lua" => &[("--[[", "]]"), ("--", "\n")],
+        "fs" | "ml" => &[("(*", "*)"), ("//", "\n")],
+        _ => &[("/*", "*/"), ("//", "\n")],
+    };
+    let (mut kept, mut rest) = (String::new(), text);
+    let (mut quote, mut is_escaped) = (None, false);
+    while let Some(letter) = rest.chars().next() {
+        if quote.is_none()
+            && let Some((start, end)) = ignored.iter().find(|it| rest.starts_with(it.0))
+        {
+            match rest[start.len()..].split_once(end) {
+                Some((_, after)) => rest = after,
+                None if *end == "\n" => break,
+                None => return kept + rest,
+            }
+            continue;
+        }
+        quote = match quote {
+            // An apostrophe need not begin a string, so none lasts beyond its line.
+            Some(open) if letter == '\n' || letter == open && !is_escaped => None,
+            None if "\"'`".contains(letter) => Some(letter),
+            same => same,
+        };
+        is_escaped = letter == '\\' && !is_escaped;
+        kept.extend((!letter.is_whitespace()).then_some(letter));
+        rest = &rest[letter.len_utf8()..];
+    }
+    kept
+}
+
+/// The stage whose solution this text is a copy of.
+pub(super) fn stage_of(language: &Language, text: &str) -> Option<u32> {
+    let own = essence(language.file, text);
+    (1..=6).rfind(|stage| own == essence(language.file, &language.solution_up_to(*stage)))
+}
+
+/// Whether an answer in Rust adds so much to its starter that the same code means a copy. All
+/// correct answers to a prediction task, for example, have the same code.
+pub(super) fn is_telling(answer: &str, starter: &str) -> bool {
+    code::essence(answer).len() >= code::essence(starter).len() + TELLING
+}
+
+/// Gives a note to the students who have handed in the same code. `is_compared` chooses among the
+/// answers to the chapters' tasks.
+pub(super) fn note(students: &mut [Student<'_>], is_compared: impl Fn(&Answer<'_>) -> bool) {
+    let mut owners = BTreeMap::<_, Vec<usize>>::new();
+    for (place, student) in students.iter().enumerate() {
+        let answers = student.answers.iter();
+        let answers = answers.filter(|it| !it.task.is_stage() && is_compared(it));
+        let answers = answers.map(|it| (it.task.id(), of_answer(it)));
+        for key in answers.chain(engine(student).map(|it| ("the engine".to_owned(), it))) {
+            owners.entry(key).or_default().push(place);
+        }
+    }
+    for ((what, _), owners) in owners.iter().filter(|it| it.1.len() > 1) {
+        for owner in owners {
+            let others = owners.iter().filter(|it| *it != owner);
+            let others: Vec<_> = others.map(|it| students[*it].name.clone()).collect();
+            let note = format!("{what} is identical to that of {}", listed(&others));
+            students[*owner].notes.push(note);
+        }
+    }
+}
+
+fn of_answer(answer: &Answer<'_>) -> String {
+    let text = answer.text.as_deref().unwrap_or_default();
+    match answer.form {
+        Form::Rust => code::essence(text),
+        _ => essence(&answer.path.to_string_lossy(), text),
+    }
+}
+
+/// The code of a student's engine: its main file or, if that only starts it, all the student's code.
+fn engine(student: &Student<'_>) -> Option<String> {
+    let own = |it: &&Answer<'_>| it.is_begun() && !matches!(it.form, Form::Script);
+    let is_long = |it: &String| it.len() >= TELLING;
+    let whole = || {
+        let read = |it: &Path| Some(essence(&it.to_string_lossy(), &read_answer(it).ok()?));
+        let mut files: Vec<_> = student.code.iter().filter_map(|it| read(it)).collect();
+        files.sort();
+        Some(files.concat()).filter(is_long)
+    };
+    let mut mains = student.engines().filter(own).map(of_answer);
+    mains.find(is_long).or_else(whole)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::essence;
+
+    #[test]
+    fn comments_and_layout_do_not_count_but_strings_do() {
+        for (name, text, code) in [
+            ("a.py", "# Mine\n'''It's.'''\nx = 4 // 2 # it's\n", "x=4//2"),
+            ("a-1.PY", "x = '#\\'#' # no", "x='#\\'#'"),
+            (
+                "a.go",
+                "/* é\n */ f(\"//\\\\\") // \"\ng()",
+                "f(\"//\\\\\")g()",
+            ),
+            ("a.hs", "f x' = 1\n-- no\n", "fx'=1"),
+            ("a.js", "f() /* open", "f()/* open"),
+        ] {
+            assert_eq!(essence(name, text), code);
+        }
+    }
+}

@@ -1,0 +1,207 @@
+//! Sorts the entries of a class's folder by student.
+//!
+//! Usually each student has a folder. Learning platforms may also put all files into one folder,
+//! and begin each name with the student's. If there is a class list, it decides how to read a name.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs;
+use std::path::Path;
+
+use super::class_list::ClassList;
+use super::handed_in::{Entry, Student, Submissions, entries};
+use super::names::{self, Platform, Sender};
+use super::{GradeOptions, engines};
+use crate::failure::Failure;
+
+/// Finds the students and their files, without looking for answers.
+pub(super) fn find(
+    options: &GradeOptions,
+    is_single: bool,
+) -> Result<Submissions<'static>, Failure> {
+    let path = &options.submissions;
+    let is_single = is_single || path.is_file();
+    let read = |list| ClassList::read(list, options.column.as_deref());
+    let list = options.class_list.as_deref().map(read).transpose()?;
+    let mut class = Class {
+        list: list.as_ref(),
+        options,
+        students: BTreeMap::new(),
+        notes: Vec::new(),
+        problems: Vec::new(),
+    };
+    if is_single {
+        let path = fs::canonicalize(path).map_err(|error| Failure::file("open", path, &error))?;
+        let entry = [Entry::at(path.is_dir(), path)];
+        let sender = class.senders(&entry).remove(0);
+        class.give(&entry[0], &entry[0].name, sender);
+    } else {
+        class.sort(&entries(path)?);
+    }
+    let mut students: Vec<_> = class.students.into_values().collect();
+    tell_apart(&mut students);
+    Ok(Submissions {
+        students,
+        notes: class.notes,
+        problems: class.problems,
+        is_single,
+        list,
+    })
+}
+
+struct Class<'a> {
+    list: Option<&'a ClassList>,
+    options: &'a GradeOptions,
+    students: BTreeMap<String, Student<'static>>,
+    notes: Vec<String>,
+    problems: Vec<String>,
+}
+
+impl Class<'_> {
+    fn sort(&mut self, all: &[Entry]) {
+        for (entry, sender) in all.iter().zip(self.senders(all)) {
+            let name = names::archive(&entry.name).filter(|_| !entry.is_folder);
+            let stem = entry.name.rsplit_once('.').map_or(&*entry.name, |it| it.0);
+            if self.list.is_some_and(|it| it.is_at(&entry.path)) {
+                continue;
+            }
+            match name {
+                _ if sender.is_some() => self.give(entry, &entry.name, sender),
+                _ if entry.is_folder => match self.section(entry) {
+                    Some(inside) => self.sort(&inside),
+                    None => self.give(entry, &entry.name, None),
+                },
+                Some(_) if names::is_unpacked(&entry.path) => {}
+                // A student whose archive is still packed needs a row too.
+                Some(name) => self.give(entry, name, None),
+                None if self.row_called(stem).is_some() => self.give(entry, stem, None),
+                None => self.note_stray(entry),
+            }
+        }
+    }
+
+    fn row_called(&self, name: &str) -> Option<usize> {
+        self.list?.row_called(name)
+    }
+
+    /// The entries of a folder that holds students, and is not a student's.
+    fn section(&self, folder: &Entry) -> Option<Vec<Entry>> {
+        let inside = entries(&folder.path).ok()?;
+        let senders: Vec<_> = self.senders(&inside).into_iter().flatten().collect();
+        let is_listed = |it: &Sender<'_>| self.list.and_then(|list| list.row_of(it)).is_some();
+        let has_students = senders
+            .iter()
+            .any(|it| is_listed(it) || it.name != senders[0].name)
+            || self.row_called(&folder.name).is_none()
+                && inside.iter().any(|it| self.row_called(&it.name).is_some());
+        has_students.then_some(inside)
+    }
+
+    /// For each entry of a folder, the student whom a platform has named in it.
+    fn senders<'e>(&self, all: &'e [Entry]) -> Vec<Option<Sender<'e>>> {
+        let is_listed = |it: &Sender<'_>| self.list.and_then(|list| list.row_of(it)).is_some();
+        let mut senders: Vec<_> = all.iter().map(|it| names::sender(&it.name)).collect();
+        let mut blackboard: Vec<_> = senders.iter_mut().flatten().collect();
+        blackboard.retain(|it| it.platform == Platform::Blackboard);
+        // Both the assignment and a user name may contain `_`. The assignment is what all keys
+        // begin with: as much as fits the class list best, and else as much as possible.
+        let first = blackboard.first().map_or("", |it| it.key);
+        let ends = first.match_indices('_').map(|(at, _)| at + 1);
+        let ends = ends.filter(|end| {
+            blackboard
+                .iter()
+                .all(|it| it.key.starts_with(&first[..*end]))
+        });
+        let fit = |end: &usize| {
+            let listed = blackboard.iter().map(|it| it.after(*end)).filter(is_listed);
+            listed.map(|it| it.id.len()).sum::<usize>()
+        };
+        if let Some(end) = ends.max_by_key(fit) {
+            for sender in blackboard {
+                *sender = sender.after(end);
+            }
+        }
+        // Canvas makes no folders, and its pattern also fits `hw_1_1001_anna` and `hw_1_1002_ben`.
+        let (mut folders, mut files) = (BTreeMap::<_, u32>::new(), BTreeSet::new());
+        for (entry, sender) in all.iter().zip(&senders) {
+            match sender {
+                Some(it) if entry.is_folder => *folders.entry(it.key).or_default() += 1,
+                Some(it) => drop(files.insert(it.key)),
+                None => {}
+            }
+        }
+        let is_likely = |it: &Sender<'_>| {
+            it.platform != Platform::Canvas || files.contains(it.key) || folders[it.key] == 1
+        };
+        let believed = all.iter().zip(senders).map(|(entry, sender)| {
+            let listed = names::canvas(&entry.name).filter(is_listed);
+            sender.filter(is_likely).or(listed)
+        });
+        believed.collect()
+    }
+
+    /// Adds an entry to the files of the student `name`, or to those of its sender.
+    fn give(&mut self, entry: &Entry, name: &str, sender: Option<Sender<'_>>) {
+        let key = match sender {
+            Some(it) => it.key.to_owned(),
+            None => self.below(&entry.path.with_file_name(name)),
+        };
+        let row = self.list.and_then(|list| match &sender {
+            Some(it) => list.row_of(it),
+            None => list.row_called(name),
+        });
+        let student = self.students.entry(key).or_insert_with(|| Student {
+            id: sender.map_or(name, |it| it.key).to_owned(),
+            name: sender.map_or(name, |it| it.name).to_owned(),
+            platform_id: sender.map_or(name, |it| it.id).to_owned(),
+            row,
+            is_one_person: row.is_some()
+                || self.options.is_single
+                || sender.is_some_and(|it| it.platform != Platform::Canvas),
+            ..Student::default()
+        });
+        if entry.is_folder && !student.entries.iter().any(|it| it.is_folder) {
+            student.id.clone_from(&entry.name);
+        }
+        let name = sender.map_or(&*entry.name, |it| it.file);
+        // Blackboard adds a receipt to each attempt.
+        if entry.is_folder || !name.is_empty() {
+            student.entries.push(Entry {
+                name: name.to_owned(),
+                attempt: sender.map_or("", |it| it.attempt).to_owned(),
+                ..entry.clone()
+            });
+        }
+    }
+
+    fn note_stray(&mut self, entry: &Entry) {
+        let command = self.options.run.as_deref().unwrap_or_default();
+        let is_teachers = engines::words(command)
+            .any(|it| it != entry.name && Path::new(it).ends_with(&entry.name));
+        let note = format!(
+            "{} is not in a student's folder. If it is an answer, move it into a folder with the \
+             student's name; otherwise remove it",
+            self.below(&entry.path)
+        );
+        let is_empty = fs::metadata(&entry.path).is_ok_and(|it| it.len() == 0);
+        if is_teachers || is_empty || names::is_document(&names::plain(&entry.name)) {
+            self.notes.push(note);
+        } else {
+            self.problems.push(note);
+        }
+    }
+
+    fn below(&self, path: &Path) -> String {
+        let below = path.strip_prefix(&self.options.submissions);
+        below.unwrap_or(path).display().to_string()
+    }
+}
+
+/// If several students have the same name, replaces their names with their identifiers.
+fn tell_apart(students: &mut [Student<'_>]) {
+    let names: Vec<_> = students.iter().map(|it| it.name.clone()).collect();
+    for student in students {
+        if names.iter().filter(|name| **name == student.name).count() > 1 {
+            student.name.clone_from(&student.id);
+        }
+    }
+}
