@@ -15,7 +15,7 @@ use walkdir::WalkDir;
 
 static ELEMENT: LazyLock<Regex> = LazyLock::new(|| {
     Regex::new(
-        r#"(?s)<svg\b.*?</svg>|<aside class="notes\b.*?</aside>|<div class="live-text">.*?</div>"#,
+        r#"(?s)<svg\b.*?</svg>|<form\b.*?</form>|<aside class="notes\b.*?</aside>|<div class="live-text">.*?</div>"#,
     )
     .expect("a constant pattern")
 });
@@ -24,7 +24,7 @@ static TEXT: LazyLock<Regex> =
 static COMMENT: LazyLock<Regex> =
     LazyLock::new(|| Regex::new(r"<!--unindexed ([^<>]*) -->").expect("a constant pattern"));
 
-/// Wraps the text of a page's notes, figures and live clusters in comments.
+/// Wraps the text of a page's notes, figures, forms and live clusters in comments.
 pub(crate) fn hide(markdown: &str) -> String {
     let mut hidden = String::new();
     let mut copied = 0;
@@ -41,7 +41,12 @@ pub(crate) fn hide(markdown: &str) -> String {
     hidden + &markdown[copied..]
 }
 
-/// Undoes [`hide`] in every page of the rendered site.
+/// Wraps text, which must be escaped for HTML, in a comment.
+pub(crate) fn text(escaped: &str) -> String {
+    format!("<!--unindexed {escaped} -->")
+}
+
+/// Undoes [`hide`] and [`text`] in every page of the rendered site.
 pub(crate) fn restore(site: &Path) -> Result<()> {
     for entry in WalkDir::new(site) {
         let path = entry?.into_path();

@@ -5,13 +5,15 @@
 //! [`difference`] for diffs, [`storage_case`] for the pictures of chapter 03, [`plot`] and
 //! [`table`] for measurements, [`sequence`] for traces, [`playground`] for live clusters, [`lab`]
 //! for labs, and [`teaching`] for the tables for teachers. [`step`] is for the blocks that the
-//! reader acts on, and [`program`] shows the reader's whole crate. To add a directive, add a module with a
-//! function that returns the replacement, and an arm in [`Page::expand_directive`].
+//! reader acts on, and [`program`] shows the reader's whole crate. [`languages`] adds Python and Go
+//! to the course. To add a directive, add a module with a function that returns the replacement,
+//! and an arm in [`Page::expand_directive`].
 
 mod anchor;
 mod difference;
 mod figure;
 mod lab;
+mod languages;
 mod listing;
 mod playground;
 mod plot;
@@ -124,7 +126,18 @@ impl Page<'_> {
             })
             .collect();
         edits.extend(loose.iter().filter_map(|it| self.expand_directive(it)));
+        if let Some(switch) = self.language_switch() {
+            match languages::translations(self.text, self.workspace) {
+                Ok(translations) => edits.extend(translations),
+                Err(problem) => self.found(problem, switch.line),
+            }
+        }
         apply(self.text, edits)
+    }
+
+    fn language_switch(&self) -> Option<Directive> {
+        let mut directives = page::directives(self.text).into_iter();
+        directives.find(|it| it.name == "languages")
     }
 
     /// Expands a block if it is a listing.
@@ -138,6 +151,9 @@ impl Page<'_> {
         };
         self.seen.listings += 1;
         let block = match expanded {
+            Ok(figure) if fence.language() == "rust" && self.language_switch().is_some() => {
+                languages::only_for("rust", &figure)
+            }
             Ok(figure) => figure,
             Err(problem) => {
                 let shown = format!("```text\nThis listing is broken: {}\n```", problem.what);
@@ -166,11 +182,16 @@ impl Page<'_> {
             "program" => program::expand(argument, self.folder()).map(Some),
             "storage-case" => storage_case::expand(argument).map(Some),
             "lab" => lab::expand(argument, self.folder(), self.workspace).map(Some),
+            "languages" => languages::switch(self.workspace).map(Some),
+            "types" => languages::types(argument, self.workspace).map(Some),
             "plot" => plot::expand(argument, self.folder(), self.workspace).map(Some),
             "curves" => plot::curves::expand(argument, self.folder(), self.workspace).map(Some),
             "table" => table::expand(argument, self.folder(), self.workspace).map(Some),
             "diagram" => {
-                let figure = sequence::expand(argument, self.folder(), self.workspace);
+                let mut figure = sequence::expand(argument, self.folder(), self.workspace);
+                if self.language_switch().is_some() {
+                    figure = figure.map(|it| languages::mark_commands(&it));
+                }
                 figure.map(|figure| Some(figure + &self.comparison(argument)))
             }
             "playground" => {

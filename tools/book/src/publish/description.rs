@@ -75,7 +75,9 @@ impl Opening {
         let is_start = tag.kind == TagKind::StartTag;
         match &*tag.name {
             "h1" => self.in_title.set(is_start),
-            "h2" | "h3" | "pre" | "figure" | "table" | "blockquote" | "svg" if is_start => {
+            "h2" | "h3" | "pre" | "figure" | "form" | "table" | "blockquote" | "svg"
+                if is_start =>
+            {
                 self.is_over.set(true);
             }
             "div" if tag.attrs.iter().any(|it| &*it.value == "live") => self.is_over.set(true),

@@ -12,9 +12,10 @@ use super::Book;
 /// The grammars to keep, by their names in highlight.js. `shell` highlights `console` blocks,
 /// `bash` highlights `sh`, and `ini` highlights `toml`. Listings in other languages are shown
 /// without colours.
-const LANGUAGES: [&str; 9] = [
+const LANGUAGES: [&str; 10] = [
     "bash",
     "diff",
+    "go",
     "ini",
     "json",
     "plaintext",

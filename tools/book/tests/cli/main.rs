@@ -8,6 +8,7 @@ mod fixture;
 #[cfg(unix)]
 mod follow;
 mod labs;
+mod languages;
 mod links;
 mod listings;
 mod named_tests;

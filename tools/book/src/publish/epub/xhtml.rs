@@ -151,6 +151,8 @@ impl State {
         let is_dropped = self.is_dropping()
             || DROPPED.contains(&tag_name)
             || has(tag, "hidden")
+            // Without its switch, the course is in Rust.
+            || attribute(tag, "data-language").is_some_and(|it| !it.contains("rust"))
             // mdBook adds an enlarged copy of each image, which is shown on a click.
             || class == Some("img-wrapper");
         // Omit the tags of these elements, but keep their content. An `<a class="header">` is the
@@ -361,6 +363,12 @@ mod tests {
             text("<h2 id=\"a\"><a class=\"header\" href=\"#a\">A <code>b</code></a></h2>"),
             "<h2 id=\"a\">A <code>b</code></h2>"
         );
+    }
+
+    #[test]
+    fn the_course_is_only_in_rust() {
+        let rust = "<p data-language=\"rust go\">a</p>";
+        assert_eq!(text(&format!("{rust}<p data-language=\"go\">b</p>")), rust);
     }
 
     #[test]
