@@ -4,6 +4,7 @@ import { readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import * as beside from './checks/beside.mjs';
 import * as keyboard from './checks/keyboard.mjs';
+import * as languages from './checks/languages.mjs';
 import * as listings from './checks/listings.mjs';
 import * as pages from './checks/page.mjs';
 import * as plain from './checks/plain.mjs';
@@ -77,6 +78,9 @@ export function jobs(folder, address, wanted, found, loaded, only = []) {
     }
     if (wanted === '' || wanted === 'tour') {
         list.push(...tour.jobs(address, all, found));
+    }
+    if (wanted === '' || wanted === 'course') {
+        list.push(...languages.jobs(folder, address, found));
     }
     list.push(...live.jobs(folder, address, all, names, found));
     return { list, names, diagrams };
