@@ -2,7 +2,7 @@
 # [source] tools/exercise/src/course/solutions.rs explains the markers in square brackets.
 # [1] """The solution to stage 1: elections and heartbeats."""
 # [2] """The solution to stage 2: elections and log replication."""
-# [3] """The solution to stage 3: a replicated log with the election restriction and the commit rule."""
+# [3] """The solution to stage 3: replication, the election restriction and the commit rule."""
 # [4] """The solution to stage 4: all of figure 2 of the Raft paper."""
 # [5] """The solution to stage 5: figure 2 of the Raft paper, and snapshots."""
 # [from 6]
@@ -200,7 +200,8 @@ class Raft:
 
     def on_request_vote(self, sender: int, request: RequestVote) -> None:
         # [1-2] """T2 and E3."""
-        # [1-2] vote_granted = request.term == self.current_term and self.voted_for in (None, sender)
+        # [1-2] is_free = self.voted_for in (None, sender)
+        # [1-2] vote_granted = request.term == self.current_term and is_free
         # [from 3]
         """T2, E3 and E4."""
         candidate_log = (request.last_log_term, request.last_log_index)
