@@ -62,8 +62,8 @@ impl NodeStates {
     }
 }
 
-/// Explains the labels and symbols that occur in the diagram.
-pub(crate) fn legend(trace: &Trace) -> String {
+/// Explains the labels and symbols that occur in the diagram. `mark` names what highlights an event.
+pub(crate) fn legend(trace: &Trace, mark: &str) -> String {
     let changes = || {
         trace.events().iter().filter_map(|event| match &event.what {
             What::Node { change, .. } => Some(change),
@@ -98,6 +98,9 @@ pub(crate) fn legend(trace: &Trace) -> String {
         (true, false) => parts.push("✕ lost".to_owned()),
         (false, true) => parts.push("✕ down".to_owned()),
         (false, false) => {}
+    }
+    if trace.marked().is_some() {
+        parts.push(format!("{mark} marks the step to look at"));
     }
     parts.push(format!("times in {}", trace.unit()));
     parts.join("; ")

@@ -26,6 +26,7 @@
 //! | `command` | the command that writes the trace |
 //! | `unit` | the unit of the timestamps (default: ticks) |
 //! | `nodes` | all nodes, in the order of the lanes (default: those in events, sorted by number) |
+//! | `marked` | the number of an event to highlight, from 1; any other value marks nothing |
 //! | `property`, `seen` | the violated property and its evidence, used if `title` is missing |
 //!
 //! Each line after the header is an event. It begins with its time and a space. The time has either

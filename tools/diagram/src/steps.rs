@@ -39,9 +39,11 @@ impl Step {
 pub(crate) fn steps(trace: &Trace, keep_alive: KeepAlive) -> Vec<Step> {
     let events = trace.events();
     let mut steps = Vec::new();
+    let marked = trace.marked();
+    let can_fold = |event: &usize| Some(*event) != marked && is_quiet(&events[*event]);
     let mut next = 0;
     while next < events.len() {
-        let run = events[next..].iter().take_while(|it| is_quiet(it)).count();
+        let run = (next..events.len()).take_while(can_fold).count();
         if run >= SHORTEST_RUN && keep_alive == KeepAlive::Folded {
             steps.push(Step::Quiet(next..next + run));
             next += run;

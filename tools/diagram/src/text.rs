@@ -22,6 +22,8 @@ const GAPS: (usize, usize) = (5, 24);
 const SCREEN: usize = 30;
 
 const LOST: char = '✕';
+/// Stands in the margin of the marked event.
+const MARK: &str = ">>";
 
 /// Draws the trace as text, at most `columns` wide. A value below [`MIN_COLUMNS`] is raised to that
 /// minimum.
@@ -32,11 +34,14 @@ pub fn text(trace: &Trace, columns: usize, keep_alive: KeepAlive) -> String {
     for step in steps::steps(trace, keep_alive) {
         page.names_again();
         match step {
+            Step::Event(event) if trace.marked() == Some(event) => {
+                page.marked_event(&trace.events()[event])
+            }
             Step::Event(event) => page.event(&trace.events()[event]),
             Step::Quiet(run) => page.quiet(&trace.events()[run]),
         }
     }
-    page.write_wide(&lanes::legend(trace));
+    page.write_wide(&lanes::legend(trace, MARK));
     page.lines.join("\n") + "\n"
 }
 
@@ -144,6 +149,15 @@ impl<'a> Page<'a> {
             }
         };
         self.row(event.time, &row, &words);
+    }
+
+    fn marked_event(&mut self, event: &Event) {
+        let first = self.lines.len();
+        self.event(event);
+        for line in &mut self.lines[first..] {
+            let blank = line.bytes().take(MARK.len()).take_while(|it| *it == b' ');
+            line.replace_range(..blank.count(), MARK);
+        }
     }
 
     fn quiet(&mut self, run: &[Event]) {

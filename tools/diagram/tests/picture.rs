@@ -353,3 +353,16 @@ proptest! {
         }
     }
 }
+
+#[test]
+fn the_marked_event_has_a_row_of_its_own_with_a_frame() {
+    let beats = "2 n1 → n2 Heartbeat term 1 (sent 1)\n".repeat(7);
+    let frames = |marked: &str| {
+        let svg = drawn(&format!("# marked: {marked}\n{beats}"));
+        values(&svg, "band end marked", "data-step")
+    };
+    assert_eq!(frames("4"), ["2"]);
+    for no_event in ["0", "8", "yes"] {
+        assert!(frames(no_event).is_empty());
+    }
+}

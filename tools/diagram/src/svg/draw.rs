@@ -25,6 +25,7 @@ pub(super) fn draw(trace: &Trace, steps: &[Step], sheet: &Sheet) -> String {
         sheet,
         svg: String::new(),
     };
+    drawing.mark(steps);
     drawing.lanes(steps);
     drawing.names();
     let numbered = || (1..).zip(steps.iter().zip(&sheet.rows));
@@ -59,6 +60,23 @@ impl Drawing<'_> {
         let words = escape(words);
         self.add(&format!(
             "<text class=\"{class}\" x=\"{x:.1}\" y=\"{y:.1}\">{words}</text>"
+        ));
+    }
+
+    /// Frames the row of the marked event in the style of a violation.
+    fn mark(&mut self, steps: &[Step]) {
+        let marked = self.trace.marked().map(Step::Event);
+        let Some(place) = steps.iter().position(|it| Some(it) == marked.as_ref()) else {
+            return;
+        };
+        let row = &self.sheet.rows[place];
+        self.add(&format!(
+            "<rect class=\"band end marked\" data-step=\"{}\" x=\"1.5\" y=\"{:.1}\" width=\"{:.1}\" \
+             height=\"{:.1}\" rx=\"3\"></rect>",
+            place + 1,
+            row.top - 2.0,
+            self.sheet.width - 3.0,
+            row.height
         ));
     }
 

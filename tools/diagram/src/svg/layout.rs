@@ -179,7 +179,7 @@ pub(super) fn lay_out(trace: &Trace, steps: &[Step]) -> Sheet {
     }
     let bottom = stack.top + 4.0;
     let legend = fit(
-        &lanes::legend(trace),
+        &lanes::legend(trace, "the wide frame"),
         usize::MAX,
         stack.columns.width - 8.0,
         0,

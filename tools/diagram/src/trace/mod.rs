@@ -57,6 +57,12 @@ impl Trace {
         self.heading("unit").unwrap_or("ticks")
     }
 
+    /// The position of the highlighted event, from 0.
+    pub(crate) fn marked(&self) -> Option<usize> {
+        let number: usize = self.heading("marked")?.parse().ok()?;
+        number.checked_sub(1).filter(|it| *it < self.events.len())
+    }
+
     /// The position of a node's lane, from 0.
     pub(crate) fn lane(&self, node: NodeId) -> usize {
         let lane = self.nodes.iter().position(|known| *known == node);
