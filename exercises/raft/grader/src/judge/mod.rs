@@ -113,7 +113,7 @@ pub(crate) struct Judge {
     pub(crate) evidence: Evidence,
     precautions: Precautions,
     /// The broken precautions, if they are only noted.
-    warnings: Vec<(Millis, Violation)>,
+    pub(crate) warnings: Vec<(Millis, Violation)>,
     pub(crate) now: Millis,
     pub(crate) nodes: PerNode<View>,
     pub(crate) clients: Clients,
