@@ -153,6 +153,8 @@ impl<'a> Page<'a> {
 
     fn marked_event(&mut self, event: &Event) {
         let first = self.lines.len();
+        // A text can then refer to the event by its time.
+        self.time = None;
         self.event(event);
         for line in &mut self.lines[first..] {
             let blank = line.bytes().take(MARK.len()).take_while(|it| *it == b' ');

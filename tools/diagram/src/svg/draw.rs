@@ -2,7 +2,7 @@
 
 use std::fmt::Write as _;
 
-use super::layout::{CELL, HEAD, LINE, NAMES, Row, SIGN, Sheet, Side, as_f64, sign_width};
+use super::layout::{CELL, FRAME, HEAD, LINE, NAMES, Row, SIGN, Sheet, Side, as_f64, sign_width};
 use super::strip::Strip;
 use crate::frame::escape;
 use crate::lanes::{NodeState, NodeStates};
@@ -74,9 +74,9 @@ impl Drawing<'_> {
             "<rect class=\"band end marked\" data-step=\"{}\" x=\"1.5\" y=\"{:.1}\" width=\"{:.1}\" \
              height=\"{:.1}\" rx=\"3\"></rect>",
             place + 1,
-            row.top - 2.0,
+            row.top - FRAME,
             self.sheet.width - 3.0,
-            row.height
+            row.height + FRAME - 2.0
         ));
     }
 

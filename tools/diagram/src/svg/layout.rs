@@ -25,6 +25,8 @@ pub(super) const LINE: f64 = 14.0;
 pub(super) const HEAD: f64 = 7.0;
 /// The height of a row with the lane names.
 pub(super) const NAMES: f64 = 24.0;
+/// The distance between a marked row and the top of its frame.
+pub(super) const FRAME: f64 = 4.0;
 
 /// The minimum width of a picture. Up to three nodes fit into it.
 const NARROW: f64 = 344.0;
@@ -78,7 +80,7 @@ pub(super) struct Row {
     pub(super) strip: Option<Strip>,
     /// The vertical position at which the message's arrow starts.
     pub(super) leaves: f64,
-    /// The time, if it differs from that of the previous row.
+    /// The time, if it differs from that of the previous row or the row is marked.
     pub(super) time: Option<Time>,
 }
 
@@ -179,7 +181,7 @@ pub(super) fn lay_out(trace: &Trace, steps: &[Step]) -> Sheet {
     }
     let bottom = stack.top + 4.0;
     let legend = fit(
-        &lanes::legend(trace, "the wide frame"),
+        &lanes::legend(trace, "the full-width frame"),
         usize::MAX,
         stack.columns.width - 8.0,
         0,
@@ -265,6 +267,9 @@ impl Stack<'_> {
             self.top += NAMES;
             self.named = self.top;
         }
+        let is_marked = self.trace.marked() == Some(step.first());
+        let padding = if is_marked { 2.0 * FRAME } else { 0.0 };
+        self.top += padding;
         let event = drawn_event(self.trace, step);
         let words = self.words(step);
         let strip = event.and_then(|event| self.strip(event, &words));
@@ -280,11 +285,12 @@ impl Stack<'_> {
         let time_before = before.and_then(|it| self.trace.events().get(it.first()));
         let row = Row {
             top: self.top,
-            height,
+            height: height + padding / 2.0,
             words,
             strip,
             leaves: leaves.unwrap_or(self.top),
-            time: (time_before.map(|it| it.time) != Some(first.time)).then_some(first.time),
+            time: (is_marked || time_before.map(|it| it.time) != Some(first.time))
+                .then_some(first.time),
         };
         self.top = row.bottom();
         if let Some(mark) = event.and_then(mark_of) {
