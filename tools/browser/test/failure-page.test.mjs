@@ -84,6 +84,12 @@ for (const width of [1280, 360]) {
         assert.equal(await state('n2'), 'n2 follower 0 none');
         assert.deepEqual(await printed(), []);
 
+        await page.getByRole('button', { name: 'Go to the marked step' }).click();
+        assert.match(await step(), /n2 ↛ n1 RequestVoteResponse term 1, granted/);
+        const frame = await page.locator('.marked').boundingBox();
+        const bar = await page.locator('.stepper-bar').boundingBox();
+        assert.ok(frame.y >= 0 && frame.y + frame.height <= bar.y, JSON.stringify([frame, bar]));
+
         const link = await page.getByRole('link').first().getAttribute('href');
         assert.match(link, /\/tour\/elections\.html#one-vote$/);
         assert.equal(await page.locator('img').count(), 0);

@@ -16,7 +16,7 @@ use crate::judge::{Evidence, Judge, Precautions, Request};
 use crate::message::Message;
 use crate::nodes::PerNode;
 use crate::random::mix;
-use crate::rule::{Rule, Verdict};
+use crate::rule::{Rule, Stop, Verdict};
 use crate::story::Story;
 
 /// More messages than this within the time are a flood.
@@ -72,6 +72,8 @@ pub(crate) struct Origin {
 /// A message that was sent.
 #[derive(Debug)]
 pub(crate) struct Envelope {
+    /// The number of messages that were sent before it.
+    pub(crate) place: usize,
     pub(crate) origin: Origin,
     pub(crate) to: NodeId,
     pub(crate) time: Millis,
@@ -209,6 +211,7 @@ impl<'a> Cluster<'a> {
                     });
                 }
             }
+            tell(&mut self.story, |story| story.judged(&self.judge, &called));
             return called;
         }
         self.carry_out(id, node, outputs, crash_after)
@@ -260,7 +263,10 @@ impl<'a> Cluster<'a> {
                         story.output(node, &output, &self.judge);
                     });
                     let verdict = self.judge.output(node, &output);
-                    tell(&mut self.story, |story| story.observe(node, &self.judge));
+                    tell(&mut self.story, |story| {
+                        story.observe(node, &self.judge);
+                        story.judged(&self.judge, &verdict);
+                    });
                     verdict?;
                 }
                 _ => {}
@@ -278,10 +284,15 @@ impl<'a> Cluster<'a> {
         let place = self.sent.len();
         tell(&mut self.story, |story| {
             story.sends(from, &self.judge, to, &message, place, verdict.is_err());
+            story.judged(&self.judge, &verdict);
+            if let Err(Stop::Broken(it)) = &verdict {
+                story.infer_deletion(from, &message, it.rule, &self.judge, &self.sent);
+            }
         });
         verdict?;
         let first = *self.first_sent.entry(step).or_insert(place);
         self.sent.push(Envelope {
+            place,
             origin: Origin {
                 step,
                 nth: self.sent[first..].iter().filter(|it| it.to == to).count(),

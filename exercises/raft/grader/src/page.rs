@@ -35,6 +35,8 @@ pub(crate) struct NodeState {
     /// The last entries, each with its command.
     entries: Vec<(Position, String)>,
     applied: Index,
+    /// The first of the entries that a later message shows to be gone.
+    pub(crate) deleted_from: Option<Index>,
 }
 
 impl NodeState {
@@ -66,11 +68,18 @@ impl NodeState {
             snapshot: disk.snapshot.last_index,
             entries: terms.iter().enumerate().skip(hidden).map(entry).collect(),
             applied: view.applied,
+            deleted_from: None,
         }
     }
 
     pub(crate) fn crashed(self) -> Self {
         NodeState { role: None, ..self }
+    }
+
+    /// Whether the node is a follower that has the entry at `index` and accepts requests of `term`.
+    pub(crate) fn follows_with(&self, term: Term, index: Index) -> bool {
+        let has_entry = self.entries.last().is_some_and(|(at, _)| at.index >= index);
+        self.role == Some(Role::Follower) && self.term <= term && has_entry
     }
 
     fn cells(&self) -> String {
@@ -83,6 +92,14 @@ impl NodeState {
             log += "<li>…</li>";
         }
         for (at, command) in &self.entries {
+            if self.deleted_from.is_some_and(|first| at.index >= first) {
+                let _ = write!(
+                    log,
+                    "<li class=\"deleted\"><s>{}: t{}</s><br>deleted</li>",
+                    at.index, at.term
+                );
+                continue;
+            }
             let class = if at.index <= self.applied {
                 "applied"
             } else {
@@ -154,7 +171,8 @@ impl Page {
         let source = if has_disks {
             "The term, the vote and the log on each node's disk"
         } else {
-            "What each node's messages have shown; nothing is stored before stage 4"
+            "What each node's messages have shown. Nothing is stored before stage 4, so a node's \
+             real log may differ"
         };
         let html = format!(
             include_str!("page/page.html"),

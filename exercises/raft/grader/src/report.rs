@@ -22,6 +22,8 @@ pub(crate) struct Report {
     pub(crate) violation: Option<Violation>,
     /// The broken precaution that led to the violation.
     cause: Option<(Millis, Violation)>,
+    /// What is wrong with the marked step, if it breaks no rule by itself.
+    fault: Option<(Millis, String)>,
     /// The line above the diagram.
     title: String,
     run: Option<Run>,
@@ -54,6 +56,16 @@ impl Report {
                 .as_ref()
                 .is_none_or(|it| it.rule != Rule::Unfinished)
         });
+        let cause = ending.and_then(|it| cluster.judge.cause_of(it));
+        let warning = cluster
+            .judge
+            .warnings
+            .iter()
+            .position(|it| Some(it) == cause);
+        let highlights = story
+            .filter(|_| ending.is_some())
+            .map(|it| it.highlights(warning))
+            .unwrap_or_default();
         Report {
             title: match (detail, shrunk_from) {
                 (Detail::Full, _) => "The whole run:".to_owned(),
@@ -66,13 +78,14 @@ impl Report {
             },
             run: story.map(|it| Run {
                 header: format!("# nodes: {}\n# unit: ms\n", nodes.join(" ")),
-                events: it.events(detail, ending),
-                steps: it.steps(detail, ending),
+                events: it.events(detail, ending, &highlights),
+                steps: it.steps(detail, ending, &highlights),
                 detail,
                 has_disks: cluster.judge.stage >= Stage::Persistence,
                 logs: logs(&cluster.judge),
             }),
-            cause: ending.and_then(|it| cluster.judge.cause_of(it)).cloned(),
+            cause: cause.cloned(),
+            fault: highlights.cause,
             violation,
         }
     }
@@ -81,6 +94,7 @@ impl Report {
         Report {
             violation: Some(violation),
             cause: None,
+            fault: None,
             title: String::new(),
             run: None,
         }
@@ -151,6 +165,9 @@ impl Report {
         if let Some((time, Violation { rule, seen, .. })) = &self.cause {
             fields.push(("Cause", printable(&format!("At {time} ms, {seen}.")), None));
             fields.push(("Rule", cite(*rule), Some(*rule)));
+        }
+        if let Some((time, fault)) = &self.fault {
+            fields.push(("Cause", format!("At {time} ms, {fault}."), None));
         }
         fields.extend(self.mistake().map(|it| ("Likely", it.to_owned(), None)));
         fields

@@ -1,5 +1,7 @@
 //! Tells a run as a trace, which the `diagram` crate draws.
 
+mod clue;
+mod deletion;
 mod excerpt;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -8,6 +10,7 @@ use std::fmt::Write as _;
 use course_api::host::{Output, Write};
 use course_api::{Answer, Command, Disk, Entry, Index, Millis, NodeId, Operation, Term};
 
+pub(crate) use clue::{Clue, Highlights};
 pub(crate) use excerpt::{Detail, Steps};
 
 use crate::Stage;
@@ -15,6 +18,7 @@ use crate::cluster::Envelope;
 use crate::judge::{Judge, Position, Role};
 use crate::message::Message;
 use crate::page::NodeState;
+use crate::rule::Verdict;
 
 /// Longer lines are cut, in characters.
 const MAX_LINE: usize = 400;
@@ -35,18 +39,25 @@ struct Line {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Kind {
     Plain,
+    /// The engine's own words.
+    Note,
     /// The node saves its term, its vote or entries.
     Saved,
     /// The line changes how the node's lane is drawn.
     Lane(NodeId),
-    /// The message with this place in the run was sent. The line is shown only if it is lost.
-    Sent(usize),
+    /// The message with this place in the run was sent. The text describes only the message, because
+    /// its fate is not yet known. The line is shown only if it is lost or marked.
+    Sent {
+        message: usize,
+        from: NodeId,
+        to: NodeId,
+    },
     /// An empty `AppendEntries` arrives, or the success that answers it.
     Heartbeat,
 }
 
 /// A change of a node's state.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 struct Observation {
     /// The number of lines before it.
     after: usize,
@@ -66,7 +77,13 @@ pub(crate) struct Story {
     /// The number of lines before the latest recovery.
     recovery: usize,
     roles: BTreeMap<NodeId, (Role, Term)>,
-    delivered: BTreeSet<usize>,
+    /// For the place of each message that has arrived, the line of its last arrival.
+    delivered: BTreeMap<usize, usize>,
+    pub(crate) clue: Clue,
+    /// The line that has raised each of the judge's warnings.
+    warnings: Vec<Option<usize>>,
+    /// The line that has broken a safety rule.
+    violation: Option<usize>,
     /// The places of the messages that answer a heartbeat.
     heartbeat_answers: BTreeSet<usize>,
 }
@@ -87,6 +104,15 @@ impl Story {
 
     pub(crate) fn focus(&mut self) {
         self.focus = self.lines.len();
+        self.clue = Clue::default();
+    }
+
+    /// Attributes `verdict`, and any new warnings, to the last event of the current call.
+    pub(crate) fn judged(&mut self, judge: &Judge, verdict: &Verdict) {
+        let line = self.lines.iter().rposition(|it| it.kind != Kind::Note);
+        let line = line.filter(|line| self.lines[*line].call == self.call);
+        self.warnings.resize(judge.warnings.len(), line);
+        self.violation = line.filter(|_| verdict.is_err());
     }
 
     pub(crate) fn begin_recovery(&mut self) {
@@ -149,7 +175,7 @@ impl Story {
         } else {
             Kind::Plain
         };
-        let copy = if self.delivered.insert(place) {
+        let copy = if self.delivered.insert(place, self.lines.len()).is_none() {
             ""
         } else {
             ", a duplicate"
@@ -195,14 +221,12 @@ impl Story {
             },
             Output::Note(text) => format!("note: {text}"),
         };
-        if matches!(
-            output,
-            Output::Save(Write::TermAndVote { .. } | Write::Entries { .. })
-        ) {
-            self.push(Kind::Saved, format!("n{node}: {}", printable(&words)));
-        } else {
-            self.event(node, &words);
-        }
+        let kind = match output {
+            Output::Save(Write::TermAndVote { .. } | Write::Entries { .. }) => Kind::Saved,
+            Output::Note(_) => Kind::Note,
+            _ => Kind::Plain,
+        };
+        self.push(kind, format!("n{node}: {}", printable(&words)));
     }
 
     /// Tells a message, after the judge has drawn its conclusions about the sender's role.
@@ -236,10 +260,12 @@ impl Story {
         if is_wrong {
             self.event(node, &format!("sends n{to} {}", describe(message)));
         } else {
-            self.push(
-                Kind::Sent(place),
-                format!("n{node} ↛ n{to} {} (lost)", describe(message)),
-            );
+            let kind = Kind::Sent {
+                message: place,
+                from: node,
+                to,
+            };
+            self.push(kind, describe(message));
         }
     }
 }

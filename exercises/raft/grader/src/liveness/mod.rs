@@ -11,6 +11,8 @@
 mod no_leader;
 mod no_progress;
 mod probe;
+mod repair;
+mod traffic;
 mod waits;
 
 use course_api::NodeId;

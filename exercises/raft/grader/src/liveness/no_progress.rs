@@ -1,82 +1,25 @@
 //! Explains why a command does not complete under a stable leader.
 
-use course_api::{Command, Millis, NodeId, Operation};
+use course_api::{AppendEntries, Command, Index, Millis, NodeId, Operation};
 
+use super::traffic::{Diagnosis, newest};
 use crate::Stage;
-use crate::cluster::Envelope;
-use crate::judge::{Evidence, REFUSES_ITS_LEADER, SNAPSHOT_NOT_RESTORED, acknowledged};
+use crate::cluster::{Action, Envelope};
+use crate::judge::{Evidence, SNAPSHOT_NOT_RESTORED, acknowledged};
 use crate::message::Message;
 use crate::nodes::names;
-use crate::rule::{Rule, Verdict, Violation};
+use crate::rule::{Rule, Violation};
 use crate::simulation::Simulation;
-use crate::story::describe_command;
+use crate::story::{Clue, describe_command};
 
 impl Simulation<'_> {
-    /// Explains from the `recent` messages why the log of `node` does not catch up.
-    fn repair_mistake(&self, leader: NodeId, node: NodeId, recent: &[&Envelope]) -> &'static str {
-        let last = |from, to| {
-            let mut messages = recent
-                .iter()
-                .filter(|it| (it.origin.from, it.to) == (from, to))
-                .map(|it| &*it.message);
-            messages.find(|it| {
-                !matches!(
-                    it,
-                    Message::ConfirmLeader(_) | Message::ConfirmLeaderResponse(_)
-                )
-            })
-        };
-        let was_sent_snapshot = self.cluster.sent.iter().any(|it| {
-            it.to == node
-                && it.message.term() == self.view(leader).term
-                && matches!(*it.message, Message::InstallSnapshot(_))
-        });
-        let needs_snapshot = self.view(node).log.index < self.view(leader).disk.snapshot.last_index;
-        match (last(leader, node), last(node, leader)) {
-            (Some(Message::InstallSnapshot(_)), _) => {
-                "The same snapshot is sent again and again. The follower must acknowledge it, even \
-                 if it ignores it, and the leader must then continue after the snapshot."
-            }
-            _ if needs_snapshot && was_sent_snapshot => {
-                "The leader acts as if the follower had its latest snapshot. Take match_index only \
-                 from the response, which may be about an earlier snapshot, and send a lost one again."
-            }
-            _ if needs_snapshot => {
-                "The leader has compacted the entries that this follower needs. It must send \
-                 InstallSnapshot in their place."
-            }
-            (_, None) => {
-                "The follower must respond to every AppendEntries, even if it changes nothing."
-            }
-            (Some(Message::AppendEntries(request)), _)
-                if request.prev_log_index < self.view(node).disk.snapshot.last_index =>
-            {
-                "The request begins inside the follower's snapshot. The follower must skip the entries \
-                 that the snapshot covers, and accept the rest."
-            }
-            (
-                Some(Message::AppendEntries(request)),
-                Some(Message::AppendEntriesResponse(response)),
-            ) if request.prev_log_index == 0 && !response.success => REFUSES_ITS_LEADER,
-            (_, Some(response)) if acknowledged(response).is_some() => {
-                "The leader must keep sending the entries from next_index on, also with \
-                 heartbeats, and advance next_index when they are acknowledged."
-            }
-            _ => {
-                "The follower accepts nothing. After a refusal, the leader must lower next_index. A \
-                 wrong hint prevents that, and so does a match_index that the follower has not \
-                 acknowledged in this term."
-            }
-        }
-    }
-
     pub(super) fn no_progress(
         &self,
         group: &[NodeId],
         leader: NodeId,
         command: Option<&Command>,
         limit: Millis,
-    ) -> Verdict {
+    ) -> Diagnosis {
         let judge = &self.cluster.judge;
         let lagging = self.lagging(group, command);
         let is_read = command.is_some_and(|it| matches!(it.operation, Operation::Get { .. }));
@@ -86,9 +29,9 @@ impl Simulation<'_> {
             } else {
                 format!("is not applied by {}", names(lagging))
             };
-            return incomplete(command, &what, limit).stop();
+            return (incomplete(command, &what, limit), Clue::default());
         }
-        let recent = self.recent(group, limit / 3);
+        let recent = self.recently_within(group, limit);
         let is_sent = judge.commands_of(leader).any(|(_, it)| Some(it) == command);
         let accepts = |node: NodeId| {
             recent
@@ -99,14 +42,17 @@ impl Simulation<'_> {
             *node != leader && (self.view(*node).log < self.view(leader).log || !accepts(*node))
         });
         // If every follower is stalled, none seems behind: the leader never shows its later entries.
-        let stalled = group.iter().copied().find(|node| {
-            (behind == Some(*node) || !is_sent) && is_sent_acknowledged_entries(*node, &recent)
-        });
-        let is_unrestored = |node: &NodeId| {
-            let index = command.and_then(|it| judge.index_of(it));
+        let stalled = group
+            .iter()
+            .filter(|node| behind == Some(**node) || !is_sent)
+            .find_map(|node| acknowledged_request(*node, &recent));
+        let index = command.and_then(|it| judge.index_of(it));
+        let unrestored = lagging.iter().copied().find(|node| {
             index.is_some_and(|index| index <= self.view(*node).disk.snapshot.last_index)
-        };
-        let (what, mistake) = if lagging.iter().any(is_unrestored) {
+        });
+        let mut clue = None;
+        let (what, mistake) = if let Some(node) = unrestored {
+            clue = self.blame_installation(node);
             (
                 format!("is not applied by {}", names(lagging)),
                 SNAPSHOT_NOT_RESTORED,
@@ -124,14 +70,18 @@ impl Simulation<'_> {
                 "The node that received a command must answer it with io.reply. From stage 6, \
                  that includes reads, and retries of commands that are already applied.",
             )
-        } else if let Some(node) = stalled {
+        } else if let Some(request) = stalled {
+            let node = request.to;
+            let fault = format!("sends only entries that n{node} has acknowledged");
+            clue = Some(Clue::sender_of(request, &fault));
             (
                 format!("is not complete: n{node} keeps getting entries that it has acknowledged"),
                 "next_index is stuck. A success must raise it beyond the acknowledged entries, and \
                  a late refusal must not lower it below match_index + 1.",
             )
         } else if let Some(node) = behind {
-            let mistake = self.repair_mistake(leader, node, &recent);
+            let (mistake, found) = self.repair_mistake(leader, node, &recent);
+            clue = Some(found);
             (
                 format!("is not complete: the log of n{node} does not catch up"),
                 mistake,
@@ -155,13 +105,27 @@ impl Simulation<'_> {
                  call io.apply. The entries before it are committed with it, whatever their term.",
             )
         } else {
+            clue = index.and_then(|index| blame_commit(*lagging.first()?, index, &recent));
             (
                 format!("is not applied by {}", names(lagging)),
                 "The leader must send its commit_index as leader_commit, and followers must apply \
                  up to it, also after a heartbeat.",
             )
         };
-        incomplete(command, &what, limit).mistake(mistake).stop()
+        let violation = incomplete(command, &what, limit).mistake(mistake);
+        (violation, clue.unwrap_or_default())
+    }
+
+    /// Blames the step in which `node` installed its snapshot, unless it has restarted since.
+    fn blame_installation(&self, node: NodeId) -> Option<Clue> {
+        let index = self.view(node).disk.snapshot.last_index;
+        let request = self.cluster.sent.iter().find(|it| {
+            it.to == node && it.is_delivered && matches!(&*it.message, Message::InstallSnapshot(it) if it.snapshot.last_index == index)
+        })?;
+        let mut steps = self.cluster.records.iter().map(|it| &it.step);
+        let start = steps.rfind(|it| it.node == node && matches!(it.action, Action::Start))?;
+        let fault = format!("receives a snapshot up to index {index}, but does not restore it");
+        (start.time <= request.time).then(|| Clue::receiver_of(request, &fault))
     }
 }
 
@@ -171,18 +135,42 @@ fn incomplete(command: Option<&Command>, what: &str, limit: Millis) -> Violation
     Rule::Progress.broken(seen)
 }
 
-/// Whether the last `AppendEntries` to `node` has entries, and it has acknowledged all of them.
-/// `recent` begins with the newest message.
-fn is_sent_acknowledged_entries(node: NodeId, recent: &[&Envelope]) -> bool {
-    let request = recent.iter().find_map(|it| match &*it.message {
-        Message::AppendEntries(request) if it.to == node => Some(request),
+/// The last of the `recent` `AppendEntries` to `node`, with the index at which it ends.
+fn last_request<'a>(
+    node: NodeId,
+    recent: &[&'a Envelope],
+) -> Option<(&'a Envelope, &'a AppendEntries, Index)> {
+    recent.iter().find_map(|it| match &*it.message {
+        Message::AppendEntries(request) if it.to == node => Some((
+            *it,
+            request,
+            request.prev_log_index + request.entries.len() as Index,
+        )),
         _ => None,
+    })
+}
+
+/// The last `AppendEntries` to `node`, if it has entries and `node` has acknowledged all of them.
+fn acknowledged_request<'a>(node: NodeId, recent: &[&'a Envelope]) -> Option<&'a Envelope> {
+    let (envelope, request, end) = last_request(node, recent)?;
+    let response = newest(recent, |it| {
+        it.origin.from == node && acknowledged(&it.message) == Some(end)
     });
-    let Some(request) = request.filter(|it| !it.entries.is_empty()) else {
-        return false;
-    };
-    let end = request.prev_log_index + request.entries.len() as u64;
-    recent
-        .iter()
-        .any(|it| it.origin.from == node && acknowledged(&it.message) == Some(end))
+    (response.is_some() && !request.entries.is_empty()).then_some(envelope)
+}
+
+/// Finds out whether `node` is not told that `index` is committed, or ignores it.
+fn blame_commit(node: NodeId, index: Index, recent: &[&Envelope]) -> Option<Clue> {
+    let (envelope, request, end) = last_request(node, recent)?;
+    let commit = request.leader_commit;
+    Some(if commit < index {
+        let fault =
+            format!("sends the commit index {commit}, although it has applied index {index}");
+        Clue::sender_of(envelope, &fault)
+    } else if end >= index {
+        let fault = format!("receives the commit index {commit}, but does not apply index {index}");
+        Clue::receiver_of(envelope, &fault)
+    } else {
+        Clue::showing([envelope])
+    })
 }

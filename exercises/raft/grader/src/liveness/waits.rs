@@ -2,12 +2,14 @@
 
 use course_api::{Command, Millis, NodeId, Operation, TICK};
 
-use crate::cluster::{Action, Envelope};
+use super::repair::LEADER_IS_SILENT;
+use crate::cluster::Action;
 use crate::judge::Request;
 use crate::message::Message;
 use crate::nodes::names;
 use crate::rule::{Rule, Verdict};
 use crate::simulation::{KEYS, Network, Simulation, Ticks};
+use crate::story::Clue;
 
 /// How long each part of a recovery may take. It includes time to repair the longest log at one
 /// entry per election timeout, backwards and then forwards.
@@ -50,14 +52,17 @@ impl Simulation<'_> {
             unreached.is_empty() || is_silent || group.iter().any(|node| it.view(*node).term > term)
         })?;
         if !is_over {
+            let last = |node: &NodeId| self.between(leader, *node).next();
+            let clue = Clue::showing(unreached.iter().filter_map(last));
             let seen = format!(
                 "n{leader} leads for {} s without sending anything to {}",
                 limit / 1000,
                 names(unreached)
             );
-            let mistake = "A leader must keep sending to every follower, even while it waits for a \
-                           response. The request or the response may be lost.";
-            return Rule::StableLeader.broken(seen).mistake(mistake).stop();
+            return self.fail((
+                Rule::StableLeader.broken(seen).mistake(LEADER_IS_SILENT),
+                clue,
+            ));
         }
         self.run(Network::HEALTHY.max_delay)?;
         self.ticks = Ticks::All;
@@ -102,7 +107,15 @@ impl Simulation<'_> {
             limit / 1000
         );
         let mistake = "A request from an older term must not reset the election timer.";
-        Rule::StableLeader.broken(seen).mistake(mistake).stop()
+        // The node that has woken up since is the one that the requests held back.
+        let mut requests = places.iter().map(|place| &self.cluster.sent[*place]);
+        let request = requests.find(|it| self.view(it.to).campaigned > Some(began));
+        let fault = "gets another old request, and does not time out until these stop";
+        let clue = request.map(|it| Clue::receiver_of(it, fault));
+        self.fail((
+            Rule::StableLeader.broken(seen).mistake(mistake),
+            clue.unwrap_or_default(),
+        ))
     }
 
     /// Waits until `group` has applied the writes of the leader's term. That must not take another
@@ -126,7 +139,7 @@ impl Simulation<'_> {
         })? {
             return Ok(());
         }
-        self.no_progress(group, leader, Some(&write), limit)
+        self.fail(self.no_progress(group, leader, Some(&write), limit))
     }
 
     pub(super) fn await_leader(&mut self, group: &[NodeId]) -> Verdict<NodeId> {
@@ -155,7 +168,7 @@ impl Simulation<'_> {
         }
         match self.leader_among(group).filter(|_| is_stable(self)) {
             Some(leader) => Ok(leader),
-            None => self.no_leader(group, limit),
+            None => self.fail(self.no_leader(group, limit)),
         }
     }
 
@@ -182,7 +195,7 @@ impl Simulation<'_> {
             }
             if self.now >= end {
                 let command = self.cluster.judge.clients.command(&write);
-                return self.no_progress(group, leader, command, limit);
+                return self.fail(self.no_progress(group, leader, command, limit));
             }
         }
     }
@@ -204,7 +217,7 @@ impl Simulation<'_> {
             }
             if self.now >= end {
                 let command = self.cluster.judge.clients.command(request);
-                return self.no_progress(group, leader, command, limit);
+                return self.fail(self.no_progress(group, leader, command, limit));
             }
         }
     }
@@ -235,18 +248,5 @@ impl Simulation<'_> {
         let index = write.and_then(|command| judge.index_of(command));
         let lags = |node: &NodeId| index.is_none_or(|index| self.view(*node).applied < index);
         group.iter().copied().filter(lags).collect()
-    }
-
-    /// The messages within `group` in the last `time`.
-    pub(super) fn recent(&self, group: &[NodeId], time: Millis) -> Vec<&Envelope> {
-        let recent = self
-            .cluster
-            .sent
-            .iter()
-            .rev()
-            .take_while(|it| it.time + time >= self.now);
-        recent
-            .filter(|it| group.contains(&it.origin.from) && group.contains(&it.to))
-            .collect()
     }
 }

@@ -1,10 +1,21 @@
 // Shows the nodes' states, and what the engine has printed, at the stepper's current step.
+// A button leads to the marked step.
 (() => {
     "use strict";
 
     const figure = document.querySelector(".stepper");
     const panel = figure.querySelector(".panel");
     const printed = panel.querySelector(".printed");
+
+    const marked = figure.querySelector(".marked")?.dataset.step;
+    const button = document.querySelector("#to-marked");
+    button.hidden = !marked;
+    button.addEventListener("click", () => {
+        const step = figure.querySelector(`g.event[data-step="${marked}"]`);
+        step.scrollIntoView({ block: "center", inline: "nearest" });
+        step.dispatchEvent(new MouseEvent("click", { bubbles: true }));
+        figure.querySelector(".stepper-sheet").focus({ preventScroll: true });
+    });
 
     figure.addEventListener("step", ({ detail: step }) => {
         // The bar stays in view, and the stepper keeps the current step clear of it.

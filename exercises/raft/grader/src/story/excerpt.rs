@@ -2,7 +2,7 @@
 
 use std::fmt::Write as _;
 
-use super::{Kind, Line, Observation, Story, printable};
+use super::{Highlights, Kind, Line, Observation, Story, printable};
 use crate::page::NodeState;
 use crate::rule::{Rule, Violation};
 
@@ -14,13 +14,15 @@ const WAIT_LINES: usize = 10;
 const PAGE_ENDS: (usize, usize) = (300, 700);
 /// The number of events that a page shows of a wait that fails.
 const PAGE_WAIT_LINES: usize = 60;
+/// The number of events that are shown before a highlighted one, and after it.
+const CONTEXT: (usize, usize) = (3, 2);
 /// Fewer events than this are not worth leaving out.
 const MIN_GAP: usize = 5;
 
 /// How much of a run is told.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Detail {
-    /// Only messages that arrive. The middle of a long run is left out.
+    /// Only messages that arrive or are highlighted. The middle of a long run is left out.
     Short,
     /// Lost messages too, and as many events as a trace can hold.
     Full,
@@ -45,14 +47,21 @@ impl Line {
 }
 
 impl Story {
-    /// The trace's events.
-    pub(crate) fn events(&self, detail: Detail, ending: Option<&Violation>) -> String {
+    /// The trace's events, after the header line that marks one of them.
+    pub(crate) fn events(
+        &self,
+        detail: Detail,
+        ending: Option<&Violation>,
+        highlights: &Highlights,
+    ) -> String {
         let is_about_answers = ending.is_some_and(|it| {
             it.rule.is_liveness() || matches!(it.rule, Rule::Linearizability | Rule::ExactlyOnce)
         });
-        let mut shown = self.shown(detail);
+        let mut shown = self.shown(detail, highlights);
         if detail == Detail::Short && is_about_answers {
-            shown.retain(|place| self.lines[*place].kind != Kind::Saved);
+            shown.retain(|place| {
+                self.lines[*place].kind != Kind::Saved || highlights.lines.contains(place)
+            });
         }
         let lines: Vec<_> = shown.iter().map(|place| &self.lines[*place]).collect();
         let [recovery, focus] =
@@ -69,19 +78,24 @@ impl Story {
             }
             Detail::Short => excerpt(&lines),
         };
-        self.write(&shown, &kept, detail, ending).0
+        self.write(&shown, kept, detail, ending, highlights).0
     }
 
     /// The events for a page, which has room for more than a terminal, and the nodes' states.
-    pub(crate) fn steps(&self, detail: Detail, ending: Option<&Violation>) -> Steps {
-        let shown = self.shown(detail);
+    pub(crate) fn steps(
+        &self,
+        detail: Detail,
+        ending: Option<&Violation>,
+        highlights: &Highlights,
+    ) -> Steps {
+        let shown = self.shown(detail, highlights);
         let mut end = shown.len();
         if ending.is_some_and(|it| it.rule.is_liveness()) {
             end = end.min(shown.partition_point(|place| *place < self.focus) + PAGE_WAIT_LINES);
         }
         let mut kept = ends(end, PAGE_ENDS);
         kept.resize(shown.len(), false);
-        let (events, places) = self.write(&shown, &kept, Detail::Short, ending);
+        let (events, places) = self.write(&shown, kept, Detail::Short, ending, highlights);
         let call = |place: &usize| self.lines.get(*place).map_or(self.call, |it| it.call);
         let calls: Vec<_> = places.iter().map(call).collect();
         // A change shows at the last step before it, unless that belongs to an earlier call.
@@ -100,23 +114,43 @@ impl Story {
     }
 
     /// The places of the lines that are told in this detail.
-    fn shown(&self, detail: Detail) -> Vec<usize> {
+    fn shown(&self, detail: Detail, highlights: &Highlights) -> Vec<usize> {
         let is_shown = |place: &usize| match self.lines[*place].kind {
-            Kind::Sent(message) => detail == Detail::Full && !self.delivered.contains(&message),
+            Kind::Sent { message, .. } if !highlights.lines.contains(place) => {
+                detail == Detail::Full && !self.delivered.contains_key(&message)
+            }
             _ => true,
         };
         (0..self.lines.len()).filter(is_shown).collect()
     }
 
-    /// Writes those of the `shown` lines that are `kept`, and a remark for each gap. Also returns,
-    /// for each event, the place of the last line that it stands for.
+    /// The text of `line` in a trace.
+    fn words(&self, line: &Line, detail: Detail) -> String {
+        let text = &line.text;
+        match line.kind {
+            // The diagram folds a series of messages with this name into one row.
+            Kind::Heartbeat if detail == Detail::Full => {
+                text.replacen("AppendEntries", "Heartbeat", 1)
+            }
+            Kind::Sent { message, from, to } if self.delivered.contains_key(&message) => {
+                format!("n{from}: sends n{to} {text}")
+            }
+            Kind::Sent { from, to, .. } => format!("n{from} ↛ n{to} {text} (lost)"),
+            _ => text.clone(),
+        }
+    }
+
+    /// Writes those of the `shown` lines that are `kept` or highlighted, and a remark for each gap.
+    /// Also returns, for each event, the place of the last line that it stands for.
     fn write(
         &self,
         shown: &[usize],
-        kept: &[bool],
+        mut kept: Vec<bool>,
         detail: Detail,
         ending: Option<&Violation>,
+        highlights: &Highlights,
     ) -> (String, Vec<usize>) {
+        keep_highlights(&mut kept, shown, highlights);
         let lines: Vec<_> = shown.iter().map(|place| &self.lines[*place]).collect();
         let (mut text, mut places) = (String::new(), Vec::new());
         let mut gap = 0..0;
@@ -138,26 +172,37 @@ impl Story {
                     .iter()
                     .all(|later| later.kind != line.kind)
             };
-            if gap.contains(&place)
-                && !(matches!(line.kind, Kind::Lane(_)) && gap.end < lines.len() && is_last())
-            {
+            if gap.contains(&place) && !(matches!(line.kind, Kind::Lane(_)) && is_last()) {
                 continue;
             }
-            // The diagram folds a series of messages with this name into one row.
-            let words = match line.kind {
-                Kind::Heartbeat if detail == Detail::Full => {
-                    &line.text.replacen("AppendEntries", "Heartbeat", 1)
-                }
-                _ => &line.text,
-            };
-            let _ = writeln!(text, "{} {words}", line.time);
+            let _ = writeln!(text, "{} {}", line.time, self.words(line, detail));
             places.push(shown[place.max(gap.end.saturating_sub(1))]);
+            if highlights.marked == Some(shown[place]) {
+                text.insert_str(0, &format!("# marked: {}\n", places.len()));
+            }
         }
         if let Some(ending) = ending {
             let _ = writeln!(text, "{} !: {}", self.now, printable(&ending.seen));
             places.push(self.lines.len());
         }
         (text, places)
+    }
+}
+
+/// Adds the highlighted lines and their neighbours to those that are `kept`, and closes small gaps.
+fn keep_highlights(kept: &mut [bool], shown: &[usize], highlights: &Highlights) {
+    let (before, after) = CONTEXT;
+    for place in highlights
+        .lines
+        .iter()
+        .flat_map(|it| shown.binary_search(it))
+    {
+        kept[place.saturating_sub(before)..shown.len().min(place + 1 + after)].fill(true);
+    }
+    for series in kept.chunk_by_mut(|one, next| one == next) {
+        if series.len() < MIN_GAP {
+            series.fill(true);
+        }
     }
 }
 

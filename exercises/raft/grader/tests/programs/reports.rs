@@ -1,5 +1,7 @@
 //! What a failure's report and its page contain. `tools/browser` steps through such a page.
 
+mod marks;
+
 use std::fs;
 use std::path::Path;
 
