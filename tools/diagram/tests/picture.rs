@@ -31,7 +31,7 @@ fn ways(svg: &str) -> Vec<[(f64, f64); 2]> {
         let (x, y) = text.trim().split_once(' ').expect("two numbers");
         (x.parse().expect("a number"), y.parse().expect("a number"))
     };
-    values(svg, "way", "d")
+    values(svg, "reach", "d")
         .iter()
         .map(|path| {
             let (start, end) = path[1..].split_once('L').expect("a line");
@@ -365,4 +365,17 @@ fn the_marked_event_has_a_row_of_its_own_with_a_frame() {
     for no_event in ["0", "8", "yes"] {
         assert!(frames(no_event).is_empty());
     }
+}
+
+#[test]
+fn an_arrow_is_interrupted_only_where_it_crosses_a_label() {
+    let svg = drawn(
+        "# nodes: 1 2 3\n\
+         2 n1 → n2 AppendEntries term 1, after 0: [1 of term 1 x+=a], commit 0 (sent 1)\n\
+         3 n1 → n2 AppendEntries term 1 (sent 1)\n",
+    );
+    let [whole, solid] = ["reach", "way"].map(|class| values(&svg, class, "d"));
+    assert_eq!(solid[0], whole[0]);
+    assert!(solid[1].matches('M').count() > 1, "{}", solid[1]);
+    assert_eq!(values(&svg, "way faint", "d"), whole[1..]);
 }

@@ -2,6 +2,7 @@
 
 use std::fmt::Write as _;
 
+use super::crossing::clear_pieces;
 use super::layout::{CELL, FRAME, HEAD, LINE, NAMES, Row, SIGN, Sheet, Side, as_f64, sign_width};
 use super::strip::Strip;
 use crate::frame::escape;
@@ -163,7 +164,7 @@ impl Drawing<'_> {
 
     fn event(&mut self, event: &Event, row: &Row, states: &mut NodeStates) {
         match &event.what {
-            What::Message { .. } => self.words(row, row.top + HEAD + LINE - 1.0),
+            What::Message { .. } => self.words(row),
             What::Node { node, .. } => {
                 let x = self.sheet.lanes[self.trace.lane(*node)];
                 match states.after(self.trace, event) {
@@ -175,7 +176,7 @@ impl Drawing<'_> {
                 }
                 match &row.strip {
                     Some(strip) => self.log(strip, row),
-                    None => self.words(row, row.top + 12.5),
+                    None => self.words(row),
                 }
             }
             What::Cluster(_) => self.band("band", row),
@@ -192,11 +193,17 @@ impl Drawing<'_> {
         if *fate == Fate::Lost {
             end.0 = start.0 + (end.0 - start.0) * LOST_AT;
         }
-        let ((x1, y1), (x2, y2)) = (start, end);
-        let path = format!("d=\"M{x1:.1} {y1:.1} L{x2:.1} {y2:.1}\"");
+        let whole = path(&[[start, end]]);
+        let clear = path(&clear_pieces(start, end, &self.sheet.rows));
         // A wide, invisible line, because a thin one is hard to hit with the mouse.
-        self.add(&format!("<path class=\"reach\" {path}></path>"));
-        self.add(&format!("<path class=\"way\" {path}></path>"));
+        self.add(&format!("<path class=\"reach\" {whole}></path>"));
+        if clear != whole {
+            // Behind a label, the line is just strong enough to be followed.
+            self.add(&format!(
+                "<path class=\"way faint\" opacity=\"0.15\" {whole}></path>"
+            ));
+        }
+        self.add(&format!("<path class=\"way\" {clear}></path>"));
         match fate {
             Fate::Arrived { .. } => self.head(start, end),
             Fate::Unhandled { .. } | Fate::Lost => self.cross(end),
@@ -280,11 +287,11 @@ impl Drawing<'_> {
             row.top + 2.0,
             row.height - 4.0
         ));
-        self.words(row, row.top + 4.0 + LINE - 2.5);
+        self.words(row);
     }
 
-    /// Draws the text of a row, with its first line on this baseline.
-    fn words(&mut self, row: &Row, first_baseline: f64) {
+    /// Draws the text of a row.
+    fn words(&mut self, row: &Row) {
         let words = &row.words;
         let class = match words.side {
             Side::Left => "label left",
@@ -293,7 +300,7 @@ impl Drawing<'_> {
         let mut element = format!("<text class=\"{class}\">");
         let mut bold = words.bold;
         for (number, line) in words.lines.iter().enumerate() {
-            let (x, y) = (words.x, first_baseline + as_f64(number) * LINE);
+            let (x, y) = (words.x, row.baseline + as_f64(number) * LINE);
             let (kind, rest) = line.split_at_checked(bold).unwrap_or((line, ""));
             bold -= kind.len();
             // Writing to a string cannot fail.
@@ -305,6 +312,14 @@ impl Drawing<'_> {
         }
         self.add(&(element + "</text>"));
     }
+}
+
+/// The attribute of a path that consists of these lines.
+fn path(lines: &[[(f64, f64); 2]]) -> String {
+    let lines = lines
+        .iter()
+        .map(|[(x1, y1), (x2, y2)]| format!("M{x1:.1} {y1:.1} L{x2:.1} {y2:.1}"));
+    format!("d=\"{}\"", lines.collect::<Vec<_>>().join(" "))
 }
 
 fn class_of(state: NodeState) -> &'static str {

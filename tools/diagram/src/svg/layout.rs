@@ -50,7 +50,7 @@ const MAX_LINES: usize = 3;
 /// needs this many lines to show the log entry that it carries.
 const MAX_LINES_OF_A_MESSAGE: usize = 5;
 /// The width of bold text, relative to normal text.
-const BOLD: f64 = 1.1;
+pub(super) const BOLD: f64 = 1.1;
 
 /// The layout of a picture.
 #[derive(Debug)]
@@ -76,6 +76,8 @@ pub(super) struct Row {
     pub(super) top: f64,
     pub(super) height: f64,
     pub(super) words: Words,
+    /// The baseline of the first line of text.
+    pub(super) baseline: f64,
     /// The log to draw instead of the text.
     pub(super) strip: Option<Strip>,
     /// The vertical position at which the message's arrow starts.
@@ -287,6 +289,7 @@ impl Stack<'_> {
             top: self.top,
             height: height + padding / 2.0,
             words,
+            baseline: self.top + baseline_of(event),
             strip,
             leaves: leaves.unwrap_or(self.top),
             time: (is_marked || time_before.map(|it| it.time) != Some(first.time))
@@ -431,6 +434,14 @@ pub(super) fn sign_width(words: &str) -> f64 {
 fn fit(words: &str, most: usize, width: f64, bold: usize) -> Lines {
     let scale = if bold > 0 { BOLD } else { 1.0 };
     wrap(words, most, |line| width_of(line, TEXT) * scale <= width)
+}
+
+fn baseline_of(event: Option<&Event>) -> f64 {
+    match event.map(|it| &it.what) {
+        Some(What::Message { .. }) => HEAD + LINE - 1.0,
+        Some(What::Node { .. }) => 12.5,
+        Some(What::Cluster(_) | What::Broken(_)) | None => LINE + 1.5,
+    }
 }
 
 fn height_of(event: Option<&Event>, lines: usize) -> f64 {

@@ -8,6 +8,7 @@
 //! class `event`, its number in `data-step`, and the lower edge of its row in `data-bottom`. The
 //! element's `title` is the line of the trace, or a summary of folded heartbeats.
 
+mod crossing;
 mod draw;
 mod layout;
 mod standalone;
