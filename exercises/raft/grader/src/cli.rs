@@ -3,18 +3,18 @@
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::io::{self, Write as _};
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::process::ExitCode;
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicUsize, Ordering};
+use std::thread;
 use std::time::{Duration, Instant};
-use std::{fs, thread};
 
-use diagram::{Look, Place, Trace};
 use lexopt::{Arg, ValueExt as _};
 
 use crate::Stage;
 use crate::case::{Case, Presentation};
+use crate::files;
 use crate::random::mix;
 use crate::scenarios::SCENARIOS;
 use crate::worker::{self, Finding, Job, NEWLINE, Outcome};
@@ -282,6 +282,10 @@ fn grade(options: &Options) -> Result<(String, bool), String> {
             ),
         },
         Format::Report => {
+            let has_run = last.is_some_and(|finding| !finding.trace.is_empty());
+            if let Some(path) = options.svg.as_ref().filter(|_| !has_run) {
+                files::remove(path);
+            }
             let passes = last.is_none_or(|finding| !finding.is_failure);
             let mut text = overview(&checks, outcomes.len() - usize::from(!passes), options);
             if let Some(finding) = last {
@@ -350,35 +354,10 @@ fn explanation(case: Case, finding: &Finding, options: &Options) -> String {
         text += "         (add --full for the run before it was shortened)\n";
     }
     if let Some(path) = &options.svg {
-        let page = path.with_extension("html");
         let html = finding.page.complete(&finding.printed, &replay);
-        for (label, path, written) in [
-            ("Picture:", path, draw(&finding.trace, path)),
-            ("Page:", &page, fs::write(&page, html)),
-        ] {
-            // The report matters more than its files.
-            let _ = match written {
-                Ok(()) => writeln!(text, "{label:8} {}", path.display()),
-                Err(error) => writeln!(text, "{label:8} cannot write {}: {error}", path.display()),
-            };
-        }
+        text += &files::write(path, &finding.trace, &html);
     }
     text
-}
-
-fn draw(trace: &str, path: &Path) -> io::Result<()> {
-    let trace = Trace::parse(trace).map_err(|error| io::Error::other(error.to_string()))?;
-    path.parent().map_or(Ok(()), fs::create_dir_all)?;
-    fs::write(
-        path,
-        diagram::svg(
-            &trace,
-            &Look {
-                place: Place::File,
-                ..Look::default()
-            },
-        ),
-    )
 }
 
 fn score(check: &Check, outcome: &Outcome, took: Duration, options: &Options) -> String {

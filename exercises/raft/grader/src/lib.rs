@@ -20,6 +20,7 @@
 //! | `shrink` | removes the steps that a failure does not need |
 //! | `story`, `report` | turn a run into a trace, and a failure into text |
 //! | `page` | turns a failure into a web page |
+//! | `files` | writes and removes the picture and the page |
 //! | `engine`, `worker`, `watchdog` | survive an engine that panics, hangs or crashes its process |
 //! | `program` | the program `raft-grader`, for engines in any language |
 //! | `cli` | the list of checks, and the output |
@@ -30,6 +31,7 @@ mod chaos;
 mod cli;
 mod cluster;
 mod engine;
+mod files;
 mod judge;
 mod liveness;
 mod message;

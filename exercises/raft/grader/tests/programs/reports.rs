@@ -5,7 +5,7 @@ mod marks;
 use std::fs;
 use std::path::Path;
 
-use super::{FIRST, Project, edited, python_leader_does};
+use super::{FIRST, PYTHON, Project, edited, python_leader_does};
 
 #[test]
 fn a_stack_trace_keeps_its_lines() {
@@ -52,6 +52,26 @@ fn a_report_survives_a_page_that_cannot_be_written() {
     };
     project.write("run.html/in-the-way", "");
     project.expect(FIRST, 1, &["A leader emerges", "cannot write run.html"]);
+}
+
+#[test]
+fn a_pass_removes_the_files_of_the_last_failure_but_not_the_users_own() {
+    let Some(project) = Project::python() else {
+        return;
+    };
+    let files = ["run.html", "run.svg"];
+    let exist = || files.map(|name| project.folder.path().join(name).exists());
+    project.expect(FIRST, 1, &[]);
+    assert_eq!(exist(), [true; 2]);
+    project.write("raft.py", PYTHON);
+    project.expect(FIRST, 0, &[]);
+    assert_eq!(exist(), [false; 2]);
+
+    for name in files {
+        project.write(name, "<svg>Mine.</svg>");
+    }
+    project.expect(FIRST, 0, &[]);
+    assert_eq!(exist(), [true; 2]);
 }
 
 #[test]
