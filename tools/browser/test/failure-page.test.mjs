@@ -84,7 +84,7 @@ for (const width of [1280, 360]) {
         assert.equal(await state('n2'), 'n2 follower 0 none');
         assert.deepEqual(await printed(), []);
 
-        await page.getByRole('button', { name: 'Go to the marked step' }).click();
+        await page.getByRole('button', { name: 'Marked step' }).click();
         assert.match(await step(), /n2 ↛ n1 RequestVoteResponse term 1, granted/);
         const frame = await page.locator('.marked').boundingBox();
         const bar = await page.locator('.stepper-bar').boundingBox();

@@ -35,7 +35,7 @@ pub fn text(trace: &Trace, columns: usize, keep_alive: KeepAlive) -> String {
         page.names_again();
         match step {
             Step::Event(event) if trace.marked() == Some(event) => {
-                page.marked_event(&trace.events()[event])
+                page.marked_event(&trace.events()[event]);
             }
             Step::Event(event) => page.event(&trace.events()[event]),
             Step::Quiet(run) => page.quiet(&trace.events()[run]),

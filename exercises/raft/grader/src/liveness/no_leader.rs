@@ -256,9 +256,9 @@ fn one_leader(sent: &[&Envelope], last: &Envelope) -> Symptom {
         "asks n{} for a vote, although it has {reason} term {term}",
         request.to
     );
-    let mistake = "Only a candidate asks for votes. A node must stop repeating its request when it \
-                   wins, or when it hears from the leader of its term, even if some peers have not \
-                   answered.";
+    let mistake = "Only a candidate asks for votes, so a node that does counts as one. It must stop \
+                   when it wins, or when it hears from the leader of its term, even if some peers \
+                   have not answered.";
     (
         what,
         mistake,

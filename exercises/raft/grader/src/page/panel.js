@@ -8,13 +8,16 @@
     const printed = panel.querySelector(".printed");
 
     const marked = figure.querySelector(".marked")?.dataset.step;
-    const button = document.querySelector("#to-marked");
-    button.hidden = !marked;
-    button.addEventListener("click", () => {
+    const toMarked = Object.assign(document.createElement("button"), {
+        type: "button",
+        textContent: "Marked step",
+        hidden: !marked,
+    });
+    toMarked.addEventListener("click", () => {
         const step = figure.querySelector(`g.event[data-step="${marked}"]`);
-        step.scrollIntoView({ block: "center", inline: "nearest" });
+        // The stepper scrolls only vertically, and five lanes can be wider than the screen.
+        figure.querySelector(`.said[data-step="${marked}"] .label`).scrollIntoView({ block: "center" });
         step.dispatchEvent(new MouseEvent("click", { bubbles: true }));
-        figure.querySelector(".stepper-sheet").focus({ preventScroll: true });
     });
 
     figure.addEventListener("step", ({ detail: step }) => {
@@ -22,6 +25,7 @@
         const bar = figure.querySelector(".stepper-bar");
         if (panel.parentElement !== bar) {
             bar.prepend(panel);
+            bar.querySelector("input").before(toMarked);
             // The arrow keys step only while the figure has the focus.
             figure.querySelector(".stepper-sheet").focus({ preventScroll: true });
         }

@@ -37,10 +37,6 @@ impl Story {
                 });
                 replaced.next().map(|(index, _)| (now, index))
             }
-            (Rule::ElectionRestriction, Message::RequestVote(request)) => {
-                // An engine of an earlier stage sends 0, whatever its log.
-                (request.last_log_index > 0).then_some((now, request.last_log_index + 1))
-            }
             _ => None,
         };
         if let Some((line, index)) = deletion.filter(|_| judge.stage < Stage::Persistence) {
