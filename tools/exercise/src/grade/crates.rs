@@ -7,7 +7,7 @@ use std::time::Duration;
 use start::Chapter;
 use walkdir::{DirEntry, WalkDir};
 
-use super::handed_in::{Entry, RECEIPT_ONLY, Student};
+use super::handed_in::{Entry, Student};
 use super::scores::{self, ClaimScore, Score, State, TaskScore};
 use super::witness::Trial;
 use super::{GradeOptions, names, results, search, students, versions};
@@ -37,6 +37,10 @@ pub(crate) fn grade(
         student
             .obstacles
             .extend(obstacle(&student.entries).or(all.problems.first().cloned()));
+        let best = find(student, chapter).into_iter().next();
+        if best.is_none_or(|it| student.attempt_of(&it.0) != student.last_attempt) {
+            student.doubt_last_attempt();
+        }
     }
     results::prepare(&mut all, options)?;
     if all.students.is_empty() {
@@ -182,9 +186,6 @@ impl Class<'_> {
 
 /// The note on an upload that may hold a program, although it is not a crate.
 fn obstacle(sent: &[Entry]) -> Option<String> {
-    if sent.is_empty() {
-        return Some(RECEIPT_ONLY.to_owned());
-    }
     sent.iter().flat_map(walk).find_map(|file| {
         let name = file.file_name().to_string_lossy();
         if names::archive(&name).is_some() && !names::is_unpacked(file.path()) {

@@ -11,10 +11,6 @@ use super::{GradeOptions, copies, engines, names, results, students};
 use crate::catalogue::{FOLDER, Task};
 use crate::failure::Failure;
 
-/// The note for a student of whom there is only Blackboard's receipt.
-pub(super) const RECEIPT_ONLY: &str =
-    "no file was handed in, but the receipt may hold text or a link";
-
 /// A student's submission.
 #[derive(Debug, Default)]
 pub(crate) struct Student<'a> {
@@ -28,6 +24,8 @@ pub(crate) struct Student<'a> {
     pub(super) row: Option<usize>,
     /// Whether the platform, the class list or the teacher says that this is not a group of students.
     pub(super) is_one_person: bool,
+    /// The latest attempt in Blackboard, even if it has no file.
+    pub(super) last_attempt: String,
     /// The files and folders, under the names that the student gave them.
     pub(super) entries: Vec<Entry>,
     /// One answer for each task that has any, in the tasks' order. The course may have several, in
@@ -37,8 +35,8 @@ pub(crate) struct Student<'a> {
     pub(crate) notes: Vec<String>,
     /// The notes on places that may hide an answer, such as an archive.
     pub(crate) obstacles: Vec<String>,
-    /// The note on an archive that is still packed, and may hold a later version.
-    pub(crate) packed: Option<String>,
+    /// The note on what may hold a later version, such as an archive that is still packed.
+    pub(crate) unread: Option<String>,
     /// Code that may be an engine, but does not say how to start it.
     pub(crate) sources: Vec<String>,
     /// The student's own code in other languages than Rust.
@@ -54,6 +52,18 @@ impl<'a> Student<'a> {
     pub(super) fn attempt_of(&self, path: &Path) -> &str {
         let entry = self.entries.iter().find(|it| path.starts_with(&it.path));
         entry.map_or("", |it| &it.attempt)
+    }
+
+    /// Records that the latest attempt has no answer that the grader can use. Without a file, its
+    /// receipt may have one.
+    pub(super) fn doubt_last_attempt(&mut self) {
+        let last = &self.last_attempt;
+        let has_files = self.entries.iter().any(|it| it.attempt == *last);
+        if !has_files || !last.is_empty() && !self.obstacles.is_empty() {
+            self.unread.get_or_insert(format!(
+                "found no answer in the attempt of {last}. Look at its files and its receipt"
+            ));
+        }
     }
 
     /// The answers to the course.
@@ -129,15 +139,17 @@ pub(crate) fn read<'a>(
             }
         }
         search.finish(student, options.run.is_some());
-        if student.entries.is_empty() {
-            student.obstacles.push(RECEIPT_ONLY.to_owned());
+        let is_last =
+            |it: &Answer<'_>| it.is_begun() && student.attempt_of(&it.path) == student.last_attempt;
+        if !student.answers.iter().any(is_last) {
+            student.doubt_last_attempt();
         }
         // A file without an owner may be this student's.
         student.obstacles.extend(all.problems.first().cloned());
     }
     // A hidden folder without work belongs to an editor or the like.
     let is_idle =
-        |it: &Student<'_>| it.answers.is_empty() && it.sources.is_empty() && it.packed.is_none();
+        |it: &Student<'_>| it.answers.is_empty() && it.sources.is_empty() && it.unread.is_none();
     all.students
         .retain(|it| is_single || !(names::is_hidden(&it.id) && is_idle(it)));
     copies::note(&mut all.students, |answer| {

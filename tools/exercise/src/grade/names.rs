@@ -204,7 +204,9 @@ fn moodle(whole: &str) -> Option<Sender<'_>> {
 fn blackboard(whole: &str) -> Option<Sender<'_>> {
     let (key, rest) = whole.split_once("_attempt_")?;
     let name = key.rsplit('_').next()?;
-    let (attempt, file) = rest.split_once('_').unwrap_or((rest, ""));
+    let (attempt, file) = rest
+        .split_once('_')
+        .unwrap_or((rest.trim_end_matches(".txt"), ""));
     // A student's own `raft_attempt_2.py` has no date.
     let (year, _) = attempt.split_once('-')?;
     (is_number(year) && year.len() == 4).then_some(Sender {

@@ -130,7 +130,7 @@ impl Score {
             let obstacle = student.obstacles.first().filter(|_| is_absent);
             if let Some(why) = student.crowd.as_ref().or(obstacle) {
                 task.leave_open(why);
-            } else if let Some(doubt) = student.packed.as_ref().or(rival.map(|it| &it.1)) {
+            } else if let Some(doubt) = student.unread.as_ref().or(rival.map(|it| &it.1)) {
                 let mut claims = std::mem::take(&mut task.claims);
                 for claim in claims.iter_mut().filter(|it| it.is_graded && !it.holds) {
                     claim.leave_open(doubt);

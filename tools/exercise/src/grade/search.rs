@@ -48,6 +48,8 @@ pub(super) const SKIPPED: [&str; 7] = [
     "__pycache__",
     "sample-class",
 ];
+/// A document that is shorter than this and has an address may be a link to the answer.
+const MAX_LINK_BYTES: usize = 500;
 /// The maximum number of file names in a note.
 const MAX_NAMES: usize = 5;
 
@@ -118,6 +120,8 @@ pub(crate) struct Search<'a, 'b> {
     others: Vec<String>,
     /// Those of them that may be an answer in a form that the grader does not know.
     candidates: Vec<String>,
+    /// Those that have code, but are not source files, such as a notebook.
+    misfits: Vec<String>,
     code: Vec<PathBuf>,
     entries: usize,
 }
@@ -141,6 +145,7 @@ impl<'a, 'b> Search<'a, 'b> {
             notes: Vec::new(),
             others: Vec::new(),
             candidates: Vec::new(),
+            misfits: Vec::new(),
             code: Vec::new(),
             entries: 0,
         }
@@ -196,7 +201,9 @@ impl<'a, 'b> Search<'a, 'b> {
                 .found
                 .iter()
                 .any(|it| !matches!(it.form, Form::Rust) && it.is_begun());
-        if !self.others.is_empty() && !is_project {
+        self.others
+            .retain(|it| !is_project || self.misfits.contains(it));
+        if !self.others.is_empty() {
             self.others.sort();
             self.notes.push(format!(
                 "not recognized as an answer: {}",
@@ -212,11 +219,13 @@ impl<'a, 'b> Search<'a, 'b> {
         for Known { task, .. } in self.known {
             let its = self.found.extract_if(.., |it| it.task.key() == task.key());
             versions::keep(task, its.collect(), student);
+            let note = |it| (*task, format!("not recognized as an answer: {it}"));
+            student.rivals.extend(self.misfits.first().map(note));
         }
         student.notes.dedup();
         student.code = self.code;
         student.obstacles = self.obstacles;
-        student.packed = self.packed;
+        student.unread = self.packed;
         student.sources = self.sources;
     }
 
@@ -349,7 +358,9 @@ impl<'a, 'b> Search<'a, 'b> {
         };
         let text = read_answer(path);
         let content = text.as_deref().unwrap_or_default();
-        let Some(it) = known::recognize(self.known, label, content) else {
+        // `raft.txt` may be in any language.
+        let is_in_rust = |_: &&Known<'_>| label.is_rust || content.contains("fn ");
+        let Some(it) = known::recognize(self.known, label, content).filter(is_in_rust) else {
             if label.is_rust && engines::speaks(content) {
                 self.sources.push(self.below(path).display().to_string());
             }
@@ -454,17 +465,22 @@ impl Search<'_, '_> {
 
     fn note_other(&mut self, path: &Path, name: &str) {
         let file = self.below(path).display().to_string();
-        let has_code = || {
-            let is_rust = |text: &str| text.contains("pub fn ");
-            read_answer(path).is_ok_and(|it| is_rust(&it) || self.is_evident(&it, false))
-        };
-        let is_candidate = !names::is_document(&names::plain(name))
+        // The grader leaves its page beside an engine.
+        let text = read_answer(path).ok().filter(|_| !name.starts_with("run."));
+        let text = text.unwrap_or_default();
+        let has_code = text.contains("pub fn ") || self.is_evident(&text, false);
+        let is_link = text.len() < MAX_LINK_BYTES && text.contains("://");
+        let plain = names::plain(name);
+        if has_code
+            || is_link
             || names::is_typed_in(name)
             || self.is_named(name)
-            || has_code();
-        // The grader leaves its page beside an engine.
-        if is_candidate && name != "run.html" {
+            || !names::is_document(&plain)
+        {
             self.candidates.push(file.clone());
+        }
+        if has_code && !engines::is_source(&plain) {
+            self.misfits.push(file.clone());
         }
         self.others.push(file);
     }

@@ -85,14 +85,16 @@ impl Class<'_> {
 
     /// The entries of a folder that holds students, and is not a student's.
     fn section(&self, folder: &Entry) -> Option<Vec<Entry>> {
+        if self.row_called(&folder.name).is_some() {
+            return None;
+        }
         let inside = entries(&folder.path).ok()?;
         let senders: Vec<_> = self.senders(&inside).into_iter().flatten().collect();
         let is_listed = |it: &Sender<'_>| self.list.and_then(|list| list.row_of(it)).is_some();
-        let has_students = senders
-            .iter()
-            .any(|it| is_listed(it) || it.name != senders[0].name)
-            || self.row_called(&folder.name).is_none()
-                && inside.iter().any(|it| self.row_called(&it.name).is_some());
+        let is_another = |it: &Sender<'_>| it.id != senders[0].id;
+        let called = inside.iter().filter_map(|it| self.row_called(&it.name));
+        let has_students =
+            senders.iter().any(|it| is_listed(it) || is_another(it)) || called.count() > 1;
         has_students.then_some(inside)
     }
 
@@ -163,11 +165,13 @@ impl Class<'_> {
             student.id.clone_from(&entry.name);
         }
         let name = sender.map_or(&*entry.name, |it| it.file);
+        let attempt = sender.map_or("", |it| it.attempt).to_owned();
+        student.last_attempt = student.last_attempt.clone().max(attempt.clone());
         // Blackboard adds a receipt to each attempt.
         if entry.is_folder || !name.is_empty() {
             student.entries.push(Entry {
                 name: name.to_owned(),
-                attempt: sender.map_or("", |it| it.attempt).to_owned(),
+                attempt,
                 ..entry.clone()
             });
         }

@@ -48,7 +48,7 @@ pub(super) fn crowd(files: &[&Path]) -> Option<String> {
     let mut folders = BTreeSet::new();
     for file in files {
         let folder = file.strip_prefix(common).ok()?.parent()?.iter().next()?;
-        if folder == FOLDER || folder == "src" {
+        if is_impersonal(&folder.to_string_lossy()) {
             return None;
         }
         folders.insert(common.join(folder).display().to_string());
@@ -61,6 +61,17 @@ pub(super) fn crowd(files: &[&Path]) -> Option<String> {
             listed(&Vec::from_iter(folders))
         )
     })
+}
+
+/// Whether a folder is named like `my-raft copy` or `stage2`, and so not after a student.
+fn is_impersonal(folder: &str) -> bool {
+    const WORDS: [&str; 11] = [
+        FOLDER, "backup", "copy", "final", "my", "new", "old", "raft", "src", "stage", "try",
+    ];
+    let folder = folder.to_lowercase();
+    let mut words = names::words(&folder);
+    words.retain(|it| it.len() > 2 || !names::is_number(it));
+    !words.is_empty() && words.iter().all(|it| WORDS.contains(it))
 }
 
 fn subject(task: &Task) -> String {

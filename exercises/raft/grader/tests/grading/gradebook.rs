@@ -71,3 +71,11 @@ fn blackboard_gets_the_latest_attempt_of_the_listed_user() {
                 Lee,A,lee,\nLee,S,s_lee,@\n";
     fills(&teacher, list, &["5"], 0, &["the attempt of 2026-12-02"]);
 }
+
+#[test]
+fn a_folder_with_a_students_name_is_theirs_whatever_is_in_it() {
+    let teacher = Teacher::of(&[("Anna Lee/try_1002_1_final/run.sh", QUITS)]);
+    let list = "Student,ID,Section,Raft (9)\nPoints Possible,,,20\n\
+                \"Lee, Anna\",1001,A,@\nBen,1002,A,\n";
+    fills(&teacher, list, &["0"], 0, &[]);
+}

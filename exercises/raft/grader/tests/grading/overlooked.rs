@@ -39,6 +39,15 @@ fn an_engine_is_found_anywhere_in_the_repository_and_copies_are_noted() {
 fn a_candidate_that_was_passed_over_is_never_a_zero() {
     for files in [
         &[("anna/work.ipynb", "{}")][..],
+        &[("anna/run.sh", "exit"), ("anna/work.ipynb", PYTHON)],
+        &[
+            ("anna/raft.py", STARTER),
+            ("anna/see.txt", "https://example.org/anna"),
+        ],
+        &[
+            ("HW_anna_attempt_2026-12-01_run.sh", QUITS),
+            ("HW_anna_attempt_2026-12-02_raft.pdf", "%PDF"),
+        ],
         &[("anna/raft.pdf", "%PDF")],
         &[("anna/raft.py", STARTER), ("anna/answer.txt", PYTHON)],
         &[("anna/report.pdf", ""), ("whose.py", PYTHON)],
@@ -46,7 +55,13 @@ fn a_candidate_that_was_passed_over_is_never_a_zero() {
         &[("anna/ben/run.sh", QUITS), ("anna/chris/run.sh", QUITS)],
         &[("HW_anna_attempt_2026-12-01.txt", "See my repository.")],
     ] {
-        let teacher = Teacher::of(&[files, &[("zoe/run.sh", QUITS)]].concat());
+        let teacher = Teacher::of(
+            &[
+                files,
+                &[("zoe/my-raft/run.sh", QUITS), ("zoe/spare/run.sh", QUITS)],
+            ]
+            .concat(),
+        );
         teacher.expect(teacher.command("class", &[]), 1, &["anna ?", "zoe 0/8"]);
     }
 }

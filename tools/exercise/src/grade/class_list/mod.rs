@@ -6,7 +6,7 @@
 mod layout;
 mod sheet;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsStr;
 use std::fs::File;
 use std::io::Read as _;
@@ -135,10 +135,16 @@ impl ClassList {
 
     /// The row for a folder that is named after a student: by id, name, login or mail address.
     pub(super) fn row_called(&self, name: &str) -> Option<usize> {
-        let name = name.to_lowercase();
+        let words = |text: &str| -> BTreeSet<_> {
+            let words = text.split([' ', ',']).filter(|it| !it.is_empty());
+            words.map(str::to_lowercase).collect()
+        };
+        let name = words(name);
         self.only_row(|row, _| {
-            let mut personal = row.cells.iter().take(self.layout.assignments[0].column);
-            personal.any(|it| it.to_lowercase() == name)
+            // The last and the first name may have a column each.
+            let both = format!("{} {}", row.cell(0), row.cell(1));
+            let personal = row.cells.iter().take(self.layout.assignments[0].column);
+            !name.is_empty() && personal.chain([&both]).any(|it| words(it) == name)
         })
     }
 

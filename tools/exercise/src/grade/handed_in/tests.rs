@@ -245,7 +245,7 @@ fn one_of_several_versions_is_graded_and_the_others_are_named() {
         told(&[
             ("try 9/ready_loop.rs", &one),
             ("try 10/ready_loop.rs", &two)
-        ])[..2],
+        ]),
         more("try 10/ready_loop.rs", "try 9/ready_loop.rs")
     );
     // An answer is preferred to an untouched starter, and a readable file to an unreadable one.
