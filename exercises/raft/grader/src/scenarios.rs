@@ -113,7 +113,40 @@ fn two_candidates(sim: &mut Sim<'_>) -> Verdict {
     sim.replay(is_vote_request)?;
     sim.settle()?;
     sim.replay(is_vote_request)?;
+    sim.settle()?;
+    sim.connect(&[&[1, 2, 3]]);
+    sim.settle()?;
+    repeat_vote_requests(sim)?;
+    // A loser that has received the winner's no-op refuses it because of its log, whatever has
+    // become of its vote.
+    sim.start_over(0)?;
+    lose_with_shorter_log(sim)?;
+    repeat_vote_requests(sim)
+}
+
+/// Lets n2 campaign in a term that n3 wins. It hears from n3, but its log is not repaired.
+fn lose_with_shorter_log(sim: &mut Sim<'_>) -> Verdict {
+    sim.lead(1, &[1, 3])?;
+    sim.lead(3, &[1, 3])?;
+    for _ in 0..6 {
+        if sim.view(2).term < sim.view(3).term {
+            sim.campaign(2)?;
+        }
+    }
+    sim.cut.remove(&(3, 2));
     sim.settle()
+}
+
+/// Lets the nodes hear nothing but the requests for votes so far. It takes a while, because a node
+/// may ignore them soon after a heartbeat, and a leader may step down when nobody responds.
+fn repeat_vote_requests(sim: &mut Sim<'_>) -> Verdict {
+    let end = sim.now;
+    sim.connect(&[]);
+    for _ in 0..9 {
+        sim.replay(|it| is_vote_request(it) && it.time < end)?;
+        sim.run(sim.timeout() / 3)?;
+    }
+    Ok(())
 }
 
 /// Looks for two nodes that happen to draw the same timeout, and lets them time out together.

@@ -65,7 +65,7 @@ impl Judge {
 
     pub(super) fn campaigns(&mut self, node: NodeId, request: &RequestVote) -> Verdict {
         let view = &mut self.nodes[node];
-        view.campaigned = Some(self.now);
+        (view.campaigned, view.candidacy) = (Some(self.now), Some(request.term));
         if view.role >= Role::Candidate {
             return Ok(());
         }
@@ -193,14 +193,19 @@ impl Judge {
     /// Records a vote. Returns whether it is new.
     pub(super) fn vote(&mut self, voter: NodeId, candidate: NodeId, term: Term) -> Verdict<bool> {
         let earlier = self.votes.insert((term, voter), candidate);
-        let Some(other) = earlier.filter(|other| *other != candidate) else {
+        let view = &self.nodes[voter];
+        let own = (view.candidacy == Some(term)).then_some(voter);
+        let Some(other) = earlier.or(own).filter(|other| *other != candidate) else {
             return Ok(earlier.is_none());
         };
-        let view = &self.nodes[voter];
-        let mistake = if view.is_fresh {
+        let mistake = if own == Some(other) && view.offers.contains_key(&term) {
+            "voted_for is cleared when a leader is heard, or is overwritten. A candidate that steps \
+             down within its term keeps its vote for itself. Clear it only when the term increases."
+        } else if view.is_fresh && own != Some(other) {
             "`start` does not load voted_for from the disk."
         } else if voter == candidate || voter == other {
-            "A candidate must record its vote for itself in voted_for, and keep it for the term."
+            "A candidate must record its vote for itself in voted_for, and keep it for the whole \
+             term, even if it steps down."
         } else if view.offers.contains_key(&term) {
             "voted_for is cleared when a leader is heard. Clear it only when the term increases."
         } else {

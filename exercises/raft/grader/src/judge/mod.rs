@@ -89,6 +89,9 @@ pub(crate) struct View {
     /// When it last sent a message as a candidate or pre-candidate, and as a leader.
     pub(crate) campaigned: Option<Millis>,
     pub(crate) led: Option<Millis>,
+    /// The last term in which it has asked for votes. That binds its own vote, but only until it
+    /// crashes, because it may ask before it saves.
+    candidacy: Option<Term>,
     /// Whether it has sent a message of its own kind in its current term.
     has_declared_term: bool,
     /// Whether it has restarted and has not acknowledged anything since.
