@@ -62,6 +62,7 @@ pub(crate) enum Rule {
     Snapshots,
     ExactlyOnce,
     Linearizability,
+    Redirects,
     StableLeader,
     Progress,
     Compaction,
@@ -107,7 +108,10 @@ impl Rule {
 
     /// Whether the rule is broken by something that does not happen in time.
     pub(crate) fn is_liveness(self) -> bool {
-        matches!(self, Rule::StableLeader | Rule::Progress | Rule::Compaction)
+        matches!(
+            self,
+            Rule::StableLeader | Rule::Progress | Rule::Compaction | Rule::Redirects
+        )
     }
 
     /// The labels of the rule on the book's page "Raft on one page", if it has any.
@@ -129,6 +133,7 @@ impl Rule {
             Rule::Snapshots => "S1, S3",
             Rule::ExactlyOnce => "K1",
             Rule::Linearizability => "K1, K2",
+            Rule::Redirects => "K3",
             Rule::StableLeader => "E1, E2, E6",
             Rule::Progress => "R2, R5, C4",
             Rule::Compaction => "S1",
@@ -160,6 +165,7 @@ impl Rule {
             Rule::Snapshots | Rule::Compaction => "tour/safety.html#snapshots",
             Rule::ExactlyOnce => "tour/clients.html#retries",
             Rule::Linearizability => "tour/clients.html#reads",
+            Rule::Redirects => "course/raft-on-one-page.html#beyond",
             Rule::Protocol => "course/protocol.html#answers",
             Rule::Interface | Rule::Unfinished | Rule::Panic | Rule::Returns => {
                 "course/introduction.html#api"
@@ -220,6 +226,9 @@ impl Rule {
                 "A command takes effect once, however often it is sent."],
             Rule::Linearizability => ["Linearizability", "section 8",
                 "Each command appears to happen at one moment between its request and its answer."],
+            Rule::Redirects => ["Clients find the leader", "section 8",
+                "Once a leader is stable, a node that turns a client away names that leader, or \
+                 none."],
             Rule::StableLeader => ["A leader emerges", "sections 5.2 and 5.6",
                 "A connected majority elects a leader, and keeps it while nothing fails."],
             Rule::Progress => ["Commands complete", "section 5.3",

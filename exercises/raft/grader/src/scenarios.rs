@@ -4,6 +4,7 @@
 //! demands nothing of its own: if an engine's design avoids the situation, the scenario goes on
 //! regardless. Each is followed by a recovery of the whole cluster.
 
+mod redirects;
 mod steps;
 
 use std::collections::BTreeMap;
@@ -79,7 +80,7 @@ pub(crate) const SCENARIOS: &[Scenario] = {
         scenario(Snapshots, "snapshot-prefix", 3, snapshot_prefix, "entries after a snapshot are kept"),
         scenario(Snapshots, "late-response", 3, late_response, "a response is about the snapshot that was sent"),
         scenario(Clients, "retry", 3, retry, "a retried command takes effect once"),
-        scenario(Clients, "retry-elsewhere", 3, retry_elsewhere, "a new leader recognises a retry"),
+        scenario(Clients, "retry-elsewhere", 3, retry_elsewhere, "a new leader is found, and recognises a retry"),
         scenario(Clients, "retry-after-snapshot", 3, retry_after_snapshot, "sessions survive in snapshots"),
         scenario(Clients, "deposed-leader", 3, deposed_leader, "a deposed leader answers no read"),
         scenario(Clients, "new-leader-reads", 3, new_leader_reads, "a new leader's first read is fresh"),
@@ -504,7 +505,21 @@ fn unanswered_write(sim: &mut Sim<'_>) -> Verdict<Request> {
 fn retry_elsewhere(sim: &mut Sim<'_>) -> Verdict {
     let write = unanswered_write(sim)?;
     sim.elect(2, &[2, 3])?;
-    sim.call(2, &write)
+    sim.call(2, &write)?;
+    sim.finish(&[1, 2, 3])?;
+    // A wrong redirect is not shrunk, so each run that looks for one is short.
+    sim.start_over(0)?;
+    sim.elect(1, &[1, 2, 3])?;
+    sim.await_redirects(&[1, 2, 3])?;
+    for (leader, voter) in [(2, 3), (3, 1)] {
+        sim.elect(leader, &[leader, voter])?;
+        sim.await_redirects(&[leader, voter])?;
+        sim.await_redirects(&[1, 2, 3])?;
+    }
+    // The node that has a follower's vote is not always its leader.
+    sim.start_over(0)?;
+    lose_with_shorter_log(sim)?;
+    sim.await_redirects(&[1, 2, 3])
 }
 
 fn retry_after_snapshot(sim: &mut Sim<'_>) -> Verdict {

@@ -32,6 +32,8 @@ struct Call {
     /// The index of the newest change of the key that any client had seen when this call began.
     oldest_allowed: Index,
     is_answered: bool,
+    /// The leader that a `NotLeader` has named since the command was last sent.
+    redirect: Option<NodeId>,
 }
 
 #[derive(Debug, Default)]
@@ -49,6 +51,7 @@ impl Clients {
         let calls = self.calls.entry(request.client).or_default();
         if let Some(call) = calls.iter_mut().find(|call| call.request.id == request.id) {
             call.waits_at.insert(node);
+            call.redirect = None;
             return Some((call.command.clone(), true));
         }
         if calls.last().is_some_and(|call| !call.is_answered) {
@@ -65,6 +68,7 @@ impl Clients {
             waits_at: BTreeSet::from([node]),
             oldest_allowed: self.seen.get(request.operation.key()).copied().unwrap_or(0),
             is_answered: false,
+            redirect: None,
         });
         Some((command, false))
     }
@@ -82,6 +86,11 @@ impl Clients {
 
     pub(crate) fn command(&self, request: &Request) -> Option<&Command> {
         self.call(request).map(|call| &call.command)
+    }
+
+    /// The node to which the last attempt at `request` was redirected, unless it has its result.
+    pub(crate) fn redirect(&self, request: &Request) -> Option<NodeId> {
+        self.call(request).filter(|it| !it.is_answered)?.redirect
     }
 
     /// Whether an answer to `command` from `node` would reach a client.
@@ -116,9 +125,9 @@ impl Clients {
 
 impl Judge {
     pub(super) fn answered(&mut self, node: NodeId, command: &Command, answer: &Answer) -> Verdict {
-        let (Answer::Value(value), true) = (answer, self.clients.waits(node, command)) else {
+        if !self.clients.waits(node, command) {
             return Ok(());
-        };
+        }
         let Some(call) = self
             .clients
             .calls
@@ -126,6 +135,13 @@ impl Judge {
             .and_then(|it| it.last_mut())
         else {
             return Ok(());
+        };
+        let value = match answer {
+            Answer::Value(value) => value,
+            Answer::NotLeader(leader) => {
+                call.redirect = *leader;
+                return Ok(());
+            }
         };
         call.is_answered = true;
         call.waits_at.remove(&node);
