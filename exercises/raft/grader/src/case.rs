@@ -146,7 +146,7 @@ impl<'a> Examiner<'a> {
             return Some(Report::without_run(difference));
         }
         let mut found = found?;
-        if found.rule == Rule::Flood {
+        if matches!(found.rule, Rule::Flood | Rule::Redirects) {
             return Some(tell(setup, Detail::Short));
         }
         if found.rule.is_precaution() {

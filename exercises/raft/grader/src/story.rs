@@ -215,7 +215,10 @@ impl Story {
             ),
             Output::Reply { command, answer } => match answer {
                 Answer::Value(value) => format!("answers client {}: {value:?}", command.client),
-                Answer::NotLeader(_) => {
+                Answer::NotLeader(Some(leader)) => {
+                    format!("answers client {}: ask n{leader}", command.client)
+                }
+                Answer::NotLeader(None) => {
                     format!("answers client {}: not the leader", command.client)
                 }
             },
