@@ -51,17 +51,20 @@ impl Client {
             operation,
         });
         let deadline = Instant::now() + timeout;
+        // Each round asks every node, so outdated hints cannot keep the client from the leader.
+        let mut unasked = NODES.to_vec();
         while Instant::now() < deadline {
             let process = cluster.process(self.target);
-            match process.and_then(|process| call(process.address, &request).ok()) {
+            let hint = match process.and_then(|process| call(process.address, &request).ok()) {
                 Some(Answer::Value(result)) => return Some(result),
-                Some(Answer::NotLeader(Some(leader)))
-                    if leader != self.target && NODES.contains(&leader) =>
-                {
-                    self.target = leader;
-                }
-                _ => self.target = self.target % NODES.len() as NodeId + 1,
+                Some(Answer::NotLeader(hint)) => hint,
+                None => None,
+            };
+            unasked.retain(|node| *node != self.target);
+            if unasked.is_empty() {
+                unasked.extend(NODES.iter().filter(|node| **node != self.target));
             }
+            self.target = hint.filter(|it| unasked.contains(it)).unwrap_or(unasked[0]);
             thread::sleep(RETRY_PAUSE);
         }
         // A session must not begin a command while its last one has no answer.

@@ -382,6 +382,20 @@ fn a_program_runs_as_a_real_cluster_and_keeps_its_data() {
 }
 
 #[test]
+fn the_client_finds_the_leader_although_a_follower_names_a_dead_node() {
+    let Some(project) = Project::python() else {
+        return;
+    };
+    let engine = edited(PYTHON, "NotLeader(self.leader)", "NotLeader(1)");
+    let only_n3 = "self.id == 3 and self.start_election()";
+    project.write(
+        "raft.py",
+        &edited(&engine, "self.start_election()", only_n3),
+    );
+    project.expect_of_cluster("kill 1\nput city Bern\n", "city = \"Bern\"");
+}
+
+#[test]
 fn the_example_on_the_protocols_page_is_what_the_solution_answers() {
     let Some(project) = Project::python() else {
         return;
