@@ -9,6 +9,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use course_api::{Disk, Io, Node, NodeId};
 
+use crate::language::Language;
 use crate::rule::{Rule, Verdict, Violation};
 use crate::story::printable;
 
@@ -81,7 +82,7 @@ impl Death {
     pub(crate) fn hang() -> Self {
         Death::new(
             "does not return",
-            "An endless loop. Look for a `while` or `loop` whose condition does not change, such \
+            "An endless loop. Look for a loop whose condition does not change, such \
              as one that applies entries and does not advance last_applied.",
         )
     }
@@ -164,13 +165,14 @@ impl Engine {
     ) -> Verdict<T> {
         let number = self.calls.get() + 1;
         self.calls.set(number);
+        let subject = || Language::of_engine().respell(&format!("`{method}` of n{node}"));
         if let Some((_, death)) = self.fatal.filter(|(fatal, _)| *fatal == number) {
             let rule = match death.kind {
                 DeathKind::Protocol => Rule::Protocol,
                 _ => Rule::Returns,
             };
             return rule
-                .broken(format!("`{method}` of n{node} {}", death.what))
+                .broken(format!("{} {}", subject(), death.what))
                 .mistake(death.mistake.as_str())
                 .stop();
         }
@@ -182,19 +184,15 @@ impl Engine {
         CURRENT_CALL.store(0, Ordering::Relaxed);
         result.or_else(|payload| {
             if let Some(Exception(error)) = payload.downcast_ref() {
-                return failure(&format!("`{method}` of n{node} fails"), error).stop();
+                return failure(&format!("{} fails", subject()), error).stop();
             }
             let (message, place) = PANIC.take();
             if message.starts_with("not yet implemented") || message.starts_with("not implemented")
             {
-                let seen = format!("`{method}` of n{node} reaches {place}: {message}");
+                let seen = format!("{} reaches {place}: {message}", subject());
                 return Rule::Unfinished.broken(seen).stop();
             }
-            failure(
-                &format!("`{method}` of n{node} panics at {place}"),
-                &message,
-            )
-            .stop()
+            failure(&format!("{} panics at {place}", subject()), &message).stop()
         })
     }
 }
@@ -214,9 +212,13 @@ fn failure(what: &str, error: &str) -> Violation {
     } else if lines.len() == 1 {
         lines.clear();
     }
+    let rule = match Language::of_engine() {
+        Language::Rust | Language::Go => Rule::Panic,
+        Language::Python | Language::Unknown => Rule::Exception,
+    };
     Violation {
         trace: lines.join("\n"),
-        ..Rule::Panic.broken(seen).mistake(mistake_behind(error))
+        ..rule.broken(seen).mistake(mistake_behind(error))
     }
 }
 
@@ -225,6 +227,19 @@ fn mistake_behind(panic: &str) -> Option<&'static str> {
         Some("An endless loop that sends, saves or applies something.")
     } else if panic.contains("RecursionError") {
         Some(RECURSION)
+    } else if panic.contains("NameError: name") {
+        Some("The name is misspelt, lacks `self.`, or is missing from the imports.")
+    } else if panic.contains("'NoneType' object") {
+        Some(
+            "A value is None, such as the command of a no-op entry, or the result of a \
+             method without `return`.",
+        )
+    } else if panic.contains("AttributeError") && panic.contains("has no attribute") {
+        Some("The name is misspelt, belongs to another class, or is not set in `__init__`.")
+    } else if panic.contains("entry in nil map") {
+        Some("A map must be created with `make` before anything is stored in it.")
+    } else if panic.contains("nil pointer dereference") {
+        Some("A pointer is nil, such as the Command of a no-op entry.")
     } else if [
         "out of bounds",
         "out of range",

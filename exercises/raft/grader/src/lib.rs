@@ -19,6 +19,7 @@
 //! | `case` | runs a scenario or a seed, and examines its failure |
 //! | `shrink` | removes the steps that a failure does not need |
 //! | `story`, `report` | turn a run into a trace, and a failure into text |
+//! | `language` | fits advice to the engine's language |
 //! | `page` | turns a failure into a web page |
 //! | `files` | writes and removes the picture and the page |
 //! | `engine`, `worker`, `watchdog` | survive an engine that panics, hangs or crashes its process |
@@ -33,6 +34,7 @@ mod cluster;
 mod engine;
 mod files;
 mod judge;
+mod language;
 mod liveness;
 mod message;
 mod nodes;

@@ -40,6 +40,7 @@ fn death(fault: &Fault) -> Death {
 }
 
 fn launch(command: &str, channel: &Channel) -> Start {
+    crate::language::set_from_command(command);
     let for_faults = channel.clone();
     let on_fault = move |fault| match fault {
         // The program is still there, so this failure can be shortened like a panic.

@@ -69,6 +69,8 @@ pub(crate) enum Rule {
     Interface,
     Unfinished,
     Panic,
+    /// Takes the place of `Panic` in a language that has no panics.
+    Exception,
     Returns,
     Protocol,
     Flood,
@@ -167,7 +169,7 @@ impl Rule {
             Rule::Linearizability => "tour/clients.html#reads",
             Rule::Redirects => "course/raft-on-one-page.html#beyond",
             Rule::Protocol => "course/protocol.html#answers",
-            Rule::Interface | Rule::Unfinished | Rule::Panic | Rule::Returns => {
+            Rule::Interface | Rule::Unfinished | Rule::Panic | Rule::Exception | Rule::Returns => {
                 "course/introduction.html#api"
             }
             Rule::Flood | Rule::Determinism => "course/introduction.html#grader",
@@ -236,9 +238,11 @@ impl Rule {
             Rule::Compaction => ["The log is compacted", "section 7",
                 "When it is asked to, a node replaces its applied entries with a snapshot."],
             Rule::Interface => ["The interface", "",
-                "An engine uses `Io` and the messages as their documentation says."],
+                "An engine uses `io` and the messages as their documentation says."],
             Rule::Unfinished => ["Not written yet", "", "This stage needs code that is still a `todo!`."],
             Rule::Panic => ["No panics", "", "No order of messages, ticks and requests makes a node panic."],
+            Rule::Exception => ["No uncaught errors", "",
+                "No order of messages, ticks and requests makes a call end with an error."],
             Rule::Returns => ["Every call returns", "",
                 "A node handles one event and returns. It never waits: later events come as later calls."],
             Rule::Protocol => ["The protocol", "",

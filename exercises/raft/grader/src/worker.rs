@@ -15,6 +15,7 @@ use course_api::NodeId;
 use crate::Stage;
 use crate::case::{Case, Examiner, Presentation};
 use crate::engine::{Death, DeathKind, Engine, Start};
+use crate::language::Language;
 use crate::page::{Page, Printed};
 
 /// The argument that makes the program a worker.
@@ -358,8 +359,13 @@ pub(crate) fn work(launch: impl FnOnce(&Channel) -> Start) -> ExitCode {
         } else {
             ""
         };
+        let language = Language::of_engine();
+        let tool = match language {
+            Language::Rust => "cargo run -p exercise-tool --",
+            _ => "raft-grader",
+        };
         let command = format!(
-            "cargo run -p exercise-tool -- check {}{}{full} --trace",
+            "{tool} check {}{}{full} --trace",
             case.arguments(),
             job.file_arguments
         );
@@ -367,7 +373,10 @@ pub(crate) fn work(launch: impl FnOnce(&Channel) -> Start) -> ExitCode {
             channel.say("fails", "");
         }
         channel.say("summary", &report.summary(*case));
-        channel.say("mistake", report.mistake().unwrap_or_default());
+        channel.say(
+            "mistake",
+            &language.respell(report.mistake().unwrap_or_default()),
+        );
         channel.say("picture", &report.picture(job.columns));
         channel.say("trace", &report.trace(*case, &command).unwrap_or_default());
         if let Some(page) = report.page(*case) {

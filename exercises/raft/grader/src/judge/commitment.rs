@@ -181,7 +181,7 @@ impl Judge {
              first, also for a heartbeat, and commit only if the request is accepted."
         } else if entry.index > last.index.min(request?.leader_commit) {
             "A follower may commit only up to the last entry that this request has confirmed: \
-             min(leader_commit, prev_log_index + entries.len())."
+             min(leader_commit, prev_log_index + the number of entries)."
         } else {
             "The follower does not replace the entries that conflict with those in the request, or \
              commits first. Commit last, and only if the request is accepted."

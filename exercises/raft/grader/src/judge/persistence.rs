@@ -58,7 +58,7 @@ impl Judge {
             view.promised
         };
         if let Err(error) = write.clone().apply_to(&mut view.disk) {
-            let mistake = "The index is that of the first entry in the slice, counted from 1. \
+            let mistake = "The index is that of the first entry to be saved, counted from 1. \
                            Every earlier change of the log must have been saved too.";
             return Rule::Persistence
                 .broken(format!("n{node}: {error}"))

@@ -187,7 +187,7 @@ impl Judge {
             let seen = format!("n{leader} sends {at} with a command that no client has sent");
             return Rule::Interface
                 .broken(seen)
-                .mistake("A no-op entry has the command `None`.")
+                .mistake("A no-op entry has no command at all, not an empty or invented one.")
                 .stop();
         }
         self.check_kept(leader, at)?;
