@@ -209,9 +209,7 @@ fn difference(one: &[Record], other: &[Record]) -> Option<Violation> {
         "in two runs with the same inputs, `{method}` of n{} did different things at {} ms",
         first.step.node, first.step.time
     );
-    let mistake = "The engine iterates over a collection whose order is random: a HashMap or \
-                   HashSet in Rust (use BTreeMap and BTreeSet), or a map in Go (loop over peers, \
-                   or sort the keys). Or it uses threads, a global variable, or a clock or random \
-                   numbers in place of io.now and io.random.";
-    Some(Rule::Determinism.broken(seen).mistake(mistake))
+    let language = crate::language::Language::of_engine();
+    let violation = Rule::Determinism.broken(language.respell(&seen));
+    Some(violation.mistake(language.nondeterminism()))
 }

@@ -166,10 +166,11 @@ impl Report {
             fields.push(("Cause", printable(&format!("At {time} ms, {seen}.")), None));
             fields.push(("Rule", cite(*rule), Some(*rule)));
         }
+        let respell = |it| crate::language::Language::of_engine().respell(it);
         if let Some((time, fault)) = &self.fault {
-            fields.push(("Cause", format!("At {time} ms, {fault}."), None));
+            fields.push(("Cause", format!("At {time} ms, {}.", respell(fault)), None));
         }
-        fields.extend(self.mistake().map(|it| ("Likely", it.to_owned(), None)));
+        fields.extend(self.mistake().map(|it| ("Likely", respell(it), None)));
         fields
     }
 
