@@ -3,6 +3,7 @@
 #![cfg(all(unix, feature = "programs"))]
 
 mod aid;
+mod advice;
 mod custom_messages;
 mod reports;
 
