@@ -125,16 +125,21 @@ fn two_candidates(sim: &mut Sim<'_>) -> Verdict {
     repeat_vote_requests(sim)
 }
 
-/// Lets n2 campaign in a term that n3 wins. It hears from n3, but its log is not repaired.
+/// Lets n3 campaign in a term that n1 wins. It hears from n1, but its log is not repaired.
 fn lose_with_shorter_log(sim: &mut Sim<'_>) -> Verdict {
-    sim.lead(1, &[1, 3])?;
-    sim.lead(3, &[1, 3])?;
+    // Only n1 has its first no-op, so n3 can still pass a pre-vote.
+    sim.elect(1, &[1, 2, 3])?;
+    sim.connect(&[]);
+    sim.campaign(2)?;
+    sim.replay(|it| it.to == 3 && is_vote_request(it))?;
+    sim.campaign(3)?;
+    sim.lead(1, &[1, 2])?;
     for _ in 0..6 {
-        if sim.view(2).term < sim.view(3).term {
-            sim.campaign(2)?;
+        if sim.view(3).term < sim.view(1).term {
+            sim.campaign(3)?;
         }
     }
-    sim.cut.remove(&(3, 2));
+    sim.cut.remove(&(1, 3));
     sim.settle()
 }
 
