@@ -111,6 +111,8 @@ fn two_candidates(sim: &mut Sim<'_>) -> Verdict {
     sim.campaign(1)?;
     sim.campaign(2)?;
     sim.connect(&[&[1, 3], &[2, 3]]);
+    // The follower comes first, so that a mistake of all voters is not blamed on candidates.
+    sim.replay(|it| it.to == 3 && is_vote_request(it))?;
     sim.replay(is_vote_request)?;
     sim.settle()?;
     sim.replay(is_vote_request)?;
