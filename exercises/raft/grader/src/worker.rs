@@ -373,10 +373,8 @@ pub(crate) fn work(launch: impl FnOnce(&Channel) -> Start) -> ExitCode {
             channel.say("fails", "");
         }
         channel.say("summary", &report.summary(*case));
-        channel.say(
-            "mistake",
-            &language.respell(report.mistake().unwrap_or_default()),
-        );
+        // Not respelled, so that `grade` counts one mistake across languages.
+        channel.say("mistake", report.mistake().unwrap_or_default());
         channel.say("picture", &report.picture(job.columns));
         channel.say("trace", &report.trace(*case, &command).unwrap_or_default());
         if let Some(page) = report.page(*case) {

@@ -28,7 +28,7 @@ const STEP_DOWN: &str = "A leader must become a follower when it sees a higher t
     or in a response.";
 
 const NO_NEW_ELECTION: &str = "When its election timeout passes, a follower or a candidate must \
-    start a new election. A leader must keep sending heartbeats.";
+    start a new election. A leader must keep sending heartbeats. Take the time only from io.now.";
 
 /// The shortest election timeout that the course allows.
 const SHORTEST_TIMEOUT: Millis = 50;

@@ -56,7 +56,11 @@ impl Simulation<'_> {
                          n{named} is the leader",
                         grace / 1000
                     );
-                    return Rule::Redirects.broken(seen).mistake(WRONG_LEADER).stop();
+                    let verdict = Rule::Redirects.broken(seen).mistake(WRONG_LEADER).stop();
+                    if let Some(story) = &mut self.cluster.story {
+                        story.judged(&self.cluster.judge, &verdict);
+                    }
+                    return verdict;
                 }
                 Some(_) => self.run(3 * self.timeout())?,
             }

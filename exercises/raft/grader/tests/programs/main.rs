@@ -2,8 +2,8 @@
 
 #![cfg(all(unix, feature = "programs"))]
 
-mod aid;
 mod advice;
+mod aid;
 mod custom_messages;
 mod reports;
 

@@ -1,6 +1,6 @@
 //! Recognizes which platform exported a class list, and finds its columns.
 //!
-//! The book's page "Marks into the gradebook" links to the sources of these formats.
+//! The book's page "Marks into the gradebook" names the sources of these formats.
 
 use super::sheet::Row;
 use crate::grade::names::{Platform, is_number};

@@ -162,3 +162,11 @@ fn without_an_earlier_cause_the_step_that_breaks_the_rule_is_marked() {
         failure.assert_marks(&["sends", "granted"]);
     }
 }
+
+#[test]
+fn an_answer_that_names_a_former_leader_is_marked() {
+    let edits = [("NotLeader(self.leader)", "NotLeader(1)")];
+    if let Some(failure) = Failure::of("raft.6 --scenario retry-elsewhere", &edits, &["K3"]) {
+        failure.assert_marks(&["answers client"]);
+    }
+}
