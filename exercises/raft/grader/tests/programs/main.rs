@@ -112,6 +112,16 @@ impl Project {
 }
 
 fn edited(text: &str, old: &str, new: &str) -> String {
+    // The markers for earlier stages contain code too.
+    let is_marker = |line: &str| {
+        ["# [", "// ["]
+            .iter()
+            .any(|it| line.trim_start().starts_with(it))
+    };
+    let text: String = text
+        .split_inclusive('\n')
+        .filter(|it| !is_marker(it))
+        .collect();
     assert!(text.contains(old), "{old}");
     text.replacen(old, new, 1)
 }
