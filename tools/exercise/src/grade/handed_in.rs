@@ -7,8 +7,9 @@ use std::path::{Path, PathBuf};
 use super::class_list::ClassList;
 use super::known::Known;
 use super::search::{Answer, Place, Search};
+use super::versions::Rival;
 use super::{GradeOptions, copies, engines, names, results, students};
-use crate::catalogue::{FOLDER, Task};
+use crate::catalogue::FOLDER;
 use crate::failure::Failure;
 
 /// A student's submission.
@@ -41,8 +42,7 @@ pub(crate) struct Student<'a> {
     pub(crate) sources: Vec<String>,
     /// The student's own code in other languages than Rust.
     pub(super) code: Vec<PathBuf>,
-    /// The tasks of which a version was not graded, each with its note.
-    pub(super) rivals: Vec<(&'a Task, String)>,
+    pub(super) rivals: Vec<Rival<'a>>,
     /// The note that this may be the work of several students.
     pub(super) crowd: Option<String>,
 }

@@ -50,7 +50,8 @@ pub(super) fn prepare(all: &mut Submissions<'_>, options: &GradeOptions) -> Resu
     {
         return Err(Failure::Failed(format!(
             "no submission, such as {}, belongs to a row of the class list. Are both from the same \
-             assignment? Groups, and Canvas's anonymous grading, are not supported",
+             assignment? Name your own folders after the students' logins. \
+             Groups, and Canvas's anonymous grading, are not supported",
             table::shown(&first.id)
         )));
     }

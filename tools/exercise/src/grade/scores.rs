@@ -120,17 +120,16 @@ impl Score {
         for task in &mut tasks {
             let is_its =
                 |it: &Task| it.id() == task.task || it.is_stage() && task.task.starts_with(COURSE);
-            // A zero must not depend on which version the grader has chosen.
             let rival = student
                 .rivals
                 .iter()
-                .find(|it| task.held == 0 && is_its(it.0));
+                .find(|it| (task.held == 0 || it.is_tied) && is_its(it.task));
             // An answer that was not found may still have been handed in.
             let is_absent = matches!(task.state, State::Missing | State::NotBegun);
             let obstacle = student.obstacles.first().filter(|_| is_absent);
             if let Some(why) = student.crowd.as_ref().or(obstacle) {
                 task.leave_open(why);
-            } else if let Some(doubt) = student.unread.as_ref().or(rival.map(|it| &it.1)) {
+            } else if let Some(doubt) = student.unread.as_ref().or(rival.map(|it| &it.note)) {
                 let mut claims = std::mem::take(&mut task.claims);
                 for claim in claims.iter_mut().filter(|it| it.is_graded && !it.holds) {
                     claim.leave_open(doubt);

@@ -219,7 +219,8 @@ impl<'a, 'b> Search<'a, 'b> {
         for Known { task, .. } in self.known {
             let its = self.found.extract_if(.., |it| it.task.key() == task.key());
             versions::keep(task, its.collect(), student);
-            let note = |it| (*task, format!("not recognized as an answer: {it}"));
+            let note =
+                |it| versions::Rival::new(task, format!("not recognized as an answer: {it}"));
             student.rivals.extend(self.misfits.first().map(note));
         }
         student.notes.dedup();
@@ -271,7 +272,8 @@ impl<'a, 'b> Search<'a, 'b> {
                 let is_the_books = is_repository && OF_THE_BOOK.contains(&&*name)
                     || has_sources && NOT_ANSWERS.contains(&&*name);
                 // The chapters have readers keep their programs and data in the repository.
-                let is_the_readers = is_repository && ["mine", "data"].contains(&&*name);
+                let is_the_readers =
+                    ["mine", "data"].contains(&&*name) && folder.join(FOLDER).is_dir();
                 let scope = if is_the_books {
                     Scope::Engines
                 } else if is_the_readers || names::is_hidden(&name) {
@@ -302,7 +304,8 @@ impl<'a, 'b> Search<'a, 'b> {
         let is_rust = path.extension().is_some_and(|it| it == "rs");
         match scope {
             Scope::All => true,
-            Scope::Engines if is_rust => false,
+            // A student may have edited the starter in place of its copy.
+            Scope::Engines if is_rust && name != "starter.rs" => false,
             Scope::Evident if name == engines::SCRIPT || names::archive(name).is_some() => true,
             _ => {
                 engines::is_source(name)
@@ -487,7 +490,9 @@ impl Search<'_, '_> {
 
     fn is_named(&self, name: &str) -> bool {
         let stem = name.rsplit_once('.').map_or(name, |it| it.0);
-        self.known.iter().any(|it| it.is_named(stem))
+        self.known
+            .iter()
+            .any(|it| it.is_named(stem) || stem.ends_with(&it.task.id()))
     }
 
     fn known_chapter(&self, number: Option<u32>) -> Option<u32> {

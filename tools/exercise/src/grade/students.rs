@@ -165,6 +165,20 @@ impl Class<'_> {
             student.id.clone_from(&entry.name);
         }
         let name = sender.map_or(&*entry.name, |it| it.file);
+        // Canvas numbers a repeated name, so this is more like `lab_1_1001_a.rs`, `lab_1_1002_a.rs`.
+        let is_twin = |it: &&Entry| it.name == name && !it.path.ends_with(&entry.name);
+        if let Some(twin) = student
+            .entries
+            .iter()
+            .find(is_twin)
+            .filter(|_| !student.is_one_person)
+        {
+            student.crowd = Some(format!(
+                "{} and {} may be from different students. Give each student a folder",
+                twin.path.display(),
+                entry.path.display()
+            ));
+        }
         let attempt = sender.map_or("", |it| it.attempt).to_owned();
         student.last_attempt = student.last_attempt.clone().max(attempt.clone());
         // Blackboard adds a receipt to each attempt.

@@ -11,6 +11,25 @@ use super::search::{Answer, listed};
 use crate::catalogue::{FOLDER, Task};
 use crate::code;
 
+/// A version that was not graded. It makes a zero doubtful.
+#[derive(Debug)]
+pub(super) struct Rival<'a> {
+    pub(super) task: &'a Task,
+    pub(super) note: String,
+    /// Whether it had as good a claim as the graded one, which makes any failure doubtful.
+    pub(super) is_tied: bool,
+}
+
+impl<'a> Rival<'a> {
+    pub(super) fn new(task: &'a Task, note: String) -> Self {
+        Rival {
+            task,
+            note,
+            is_tied: false,
+        }
+    }
+}
+
 /// Gives the student the best of the files that answer `task`: one for each way to start it.
 pub(super) fn keep<'a>(task: &'a Task, mut all: Vec<Answer<'a>>, student: &mut Student<'a>) {
     let attempt = |answer: &Answer<'_>| student.attempt_of(&answer.path).to_owned();
@@ -82,40 +101,62 @@ fn subject(task: &Task) -> String {
     }
 }
 
-/// The criteria, most important first: the file is readable; it differs from the starter; a program
-/// begins in it; it has the task's original file name; it has that name in a `src` folder; it is less
-/// deeply nested. In a tie, the file with the highest number in its name wins, because it is probably
-/// the latest version.
+/// The better version has the higher rank. The book's page "Grading" lists these criteria.
+fn rank(answer: &Answer<'_>) -> ([bool; 6], Reverse<usize>) {
+    let name = match &answer.form {
+        Form::Rust => format!("{}.rs", answer.task.name).into(),
+        Form::Source { language, .. } => language.file.into(),
+        Form::Script => engines::SCRIPT.into(),
+        Form::Named(path) => path.file_name().unwrap_or_default().to_owned(),
+    };
+    let merits = [
+        answer.text.is_ok(),
+        answer.is_begun(),
+        answer.form.is_main(),
+        answer
+            .file
+            .file_name()
+            .is_some_and(|it| it.eq_ignore_ascii_case(&name)),
+        answer.file.ends_with(Path::new("src").join(&name)),
+        !answer.file.iter().any(|it| {
+            ["backup", "old", "solution", "solutions"]
+                .iter()
+                .any(|name| it.eq_ignore_ascii_case(name))
+        }),
+    ];
+    (merits, Reverse(answer.file.components().count()))
+}
+
+/// Whether nothing but the alphabet decides between two versions.
+fn is_tied(one: &Answer<'_>, other: &Answer<'_>) -> bool {
+    let letters = |it: &Answer<'_>| {
+        it.file
+            .to_string_lossy()
+            .replace(|it: char| !it.is_alphabetic(), "")
+    };
+    rank(one) == rank(other) && letters(one) != letters(other)
+}
+
+/// Of equal ranks, the highest number in the name wins, because it is probably the latest version.
 fn choose<'a>(
     task: &'a Task,
     mut versions: Vec<Answer<'a>>,
     student: &mut Student<'a>,
 ) -> Option<Answer<'a>> {
-    versions.sort_by_cached_key(|answer| {
-        let name = match &answer.form {
-            Form::Rust => format!("{}.rs", task.name).into(),
-            Form::Source { language, .. } => language.file.into(),
-            Form::Script => engines::SCRIPT.into(),
-            Form::Named(path) => path.file_name().unwrap_or_default().to_owned(),
-        };
-        let file = answer.file.file_name().unwrap_or_default();
-        let is_named = file.eq_ignore_ascii_case(&name);
-        let is_in_place = answer.file.ends_with(Path::new("src").join(&name));
-        let rank = (
-            answer.text.is_ok(),
-            answer.is_begun(),
-            answer.form.is_main(),
-            is_named,
-            is_in_place,
-        );
-        let depth = answer.file.components().count();
-        (
-            rank,
-            Reverse(depth),
-            names::numbered(&answer.file.to_string_lossy()),
-        )
-    });
+    versions.sort_by_cached_key(|it| (rank(it), names::numbered(&it.file.to_string_lossy())));
     let first = versions.pop()?;
+    let has_script = student.engines().any(|it| matches!(it.form, Form::Script));
+    if let Some(starter) = versions
+        .iter()
+        .find(|it| has_script && first.is_begun() && !it.is_begun())
+    {
+        let (starter, own) = (starter.file.display(), first.file.display());
+        let note = format!(
+            "{} may start the untouched {starter}, and not {own}",
+            engines::SCRIPT
+        );
+        student.rivals.push(Rival::new(task, note));
+    }
     // Neither an identical copy nor another file of the same program is another version.
     let is_other = |it: &&Answer<'_>| match (&it.form, &first.form, &it.text, &first.text) {
         (Form::Named(one), Form::Named(other), ..) if one != other => false,
@@ -143,9 +184,14 @@ fn choose<'a>(
             first.file.display(),
             others.join(", ")
         );
-        student
-            .rivals
-            .push((task, format!("{note}. Keep only the version that counts")));
+        student.rivals.push(Rival {
+            is_tied: first.form.is_main()
+                && versions
+                    .iter()
+                    .filter(is_other)
+                    .any(|it| is_tied(it, &first)),
+            ..Rival::new(task, format!("{note}. Keep only the version that counts"))
+        });
         student.notes.push(note);
     }
     Some(first)
