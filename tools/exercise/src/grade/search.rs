@@ -371,7 +371,8 @@ impl<'a, 'b> Search<'a, 'b> {
             let is_exercise = ["../tasks", "../stages"]
                 .iter()
                 .any(|it| path.with_file_name(it).is_dir());
-            let is_support = self.support.contains(name)
+            let is_in_place = path.parent().is_some_and(|it| it.ends_with("src"));
+            let is_support = self.support.contains(name) && (is_in_place || name != "main.rs")
                 || self.support.is_empty() && is_exercise
                 || is_in_crate && !label.is_rust;
             if !is_support {
