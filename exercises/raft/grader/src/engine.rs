@@ -229,6 +229,8 @@ fn mistake_behind(panic: &str) -> Option<&'static str> {
         Some(RECURSION)
     } else if panic.contains("NameError: name") {
         Some("The name is misspelt, lacks `self.`, or is missing from the imports.")
+    } else if panic.contains("'str' object has no attribute 'leader'") {
+        Some("io.reply takes Value(result) or NotLeader(leader), not the bare result.")
     } else if panic.contains("'NoneType' object") {
         Some(
             "A value is None, such as the command of a no-op entry, or the result of a \

@@ -236,7 +236,7 @@ fn fields(heading: &Heading<'_>) -> String {
             if book.is_none() {
                 let _ = write!(
                     html,
-                    " while <code>cargo book</code> runs, or open <code>{section}</code> in your copy"
+                    " if you serve it on this machine, or open <code>{section}</code> in your copy"
                 );
             }
             html += ".";

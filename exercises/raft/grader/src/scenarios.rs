@@ -526,7 +526,16 @@ fn retry_elsewhere(sim: &mut Sim<'_>) -> Verdict {
     // The node that has a follower's vote is not always its leader.
     sim.start_over(0)?;
     lose_with_shorter_log(sim)?;
-    sim.await_redirects(&[1, 2, 3])
+    sim.await_redirects(&[1, 2, 3])?;
+    // Nor is the node from which it has learned of the term.
+    sim.start_over(0)?;
+    sim.lead(1, &[1, 2, 3])?;
+    sim.connect(&[&[1, 3]]);
+    sim.write(1, 1)?;
+    sim.campaign(2)?;
+    sim.replay(|it| it.to == 1 && is_vote_request(it))?;
+    sim.elect(3, &[1, 3])?;
+    sim.await_redirects(&[1, 3])
 }
 
 fn retry_after_snapshot(sim: &mut Sim<'_>) -> Verdict {

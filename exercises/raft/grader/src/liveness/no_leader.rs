@@ -76,6 +76,15 @@ impl Simulation<'_> {
                 None => (", and", one_leader(&sent, last)),
             },
         };
+        let views = || group.iter().map(|node| self.view(*node));
+        let needs_snapshot = views().map(|it| it.log.index).min()
+            < views().map(|it| it.disk.snapshot.last_index).max();
+        let mistake = if needs_snapshot && [HEARTBEATS, LEADER_IS_SILENT].contains(&mistake) {
+            "A leader must keep sending to every follower: InstallSnapshot, if it has compacted the \
+             entries that the follower needs. That message must reset the election timer too."
+        } else {
+            mistake
+        };
         let nodes = names(group.iter().copied());
         let seen = format!("{nodes} are connected for {} s{link} {what}", limit / 1000);
         (Rule::StableLeader.broken(seen).mistake(mistake), clue)

@@ -113,7 +113,24 @@ impl Simulation<'_> {
                 .filter(|it| it.place < response.place)
         };
         let exchange = Clue::showing([response, request]);
+        // If the requests vary, the response may belong to one that deserves it.
+        let is_repeated = earlier().take(2).all(|it| matches!(&*it.message, Message::AppendEntries(it) if it.prev_log_index == previous));
         if let Some(index) = acknowledged(&response.message) {
+            let reaches_further = |it: &Envelope| match &*it.message {
+                Message::AppendEntries(it) => {
+                    index < it.prev_log_index.saturating_add(it.entries.len() as u64)
+                }
+                _ => false,
+            };
+            if is_repeated && earlier().take(2).all(reaches_further) {
+                let mistake = "A follower that accepts a request must answer with match_index set \
+                               to prev_log_index plus the number of entries.";
+                let fault = format!("accepts a request, but acknowledges only index {index}");
+                return (
+                    mistake,
+                    Clue::sender_of(response, &fault).and(earlier().next()),
+                );
+            }
             let mistake = "The leader must keep sending the entries from next_index on, also with \
                            heartbeats, and advance next_index when they are acknowledged.";
             if !append.entries.is_empty() || index != previous {
@@ -126,8 +143,12 @@ impl Simulation<'_> {
                 format!("sends no entries, although n{node} lacks those after index {index}");
             return (mistake, Clue::sender_of(request, &fault).and(with_entries));
         }
-        // If the requests vary, the response may belong to one that deserves it.
-        let is_repeated = earlier().take(2).all(|it| matches!(&*it.message, Message::AppendEntries(it) if it.prev_log_index == previous));
+        if previous == 0 && append.prev_log_term != 0 {
+            let mistake = "No entry has index 0, so its term is 0. Check for that index before \
+                           looking into the log: position -1 may give the last entry.";
+            let fault = format!("gives index 0 the term {}", append.prev_log_term);
+            return (mistake, Clue::sender_of(request, &fault).and([response]));
+        }
         let (first, terms) = self.cluster.judge.log_of(node);
         let has_previous = (first..)
             .zip(terms)

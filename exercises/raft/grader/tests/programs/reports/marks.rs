@@ -164,9 +164,47 @@ fn without_an_earlier_cause_the_step_that_breaks_the_rule_is_marked() {
 }
 
 #[test]
-fn an_answer_that_names_a_former_leader_is_marked() {
-    let edits = [("NotLeader(self.leader)", "NotLeader(1)")];
+fn an_answer_that_names_the_wrong_leader_is_marked() {
+    // It takes the sender of a newer term for the leader.
+    let edits = [
+        (
+            "self.adopt_term(message.term)",
+            "self.adopt_term(message.term); self.leader = sender",
+        ),
+        (
+            "self.leader = leader",
+            "self.leader = self.leader or leader",
+        ),
+    ];
     if let Some(failure) = Failure::of("raft.6 --scenario retry-elsewhere", &edits, &["K3"]) {
         failure.assert_marks(&["answers client"]);
+    }
+}
+
+#[test]
+fn a_log_that_never_catches_up_is_blamed_on_the_right_side() {
+    for (fields, says, marked) in [
+        (
+            "match_index=0",
+            "acknowledges only index 0",
+            "AppendEntriesResponse",
+        ),
+        (
+            "match_index=0, prev_log_term=1",
+            "gives index 0 the term 1",
+            "AppendEntries",
+        ),
+    ] {
+        // Overwrites these fields in every message that has them.
+        let wrong = format!(
+            "self.io = io
+        from dataclasses import replace
+        io.send = lambda to, it: Io.send(io, to, replace(it,
+            **{{k: v for k, v in dict({fields}).items() if hasattr(it, k)}}))"
+        );
+        let edits = [("self.io = io", &*wrong)];
+        if let Some(failure) = Failure::of("raft.2 --scenario commands", &edits, &[says]) {
+            failure.assert_marks(&[marked]);
+        }
     }
 }
