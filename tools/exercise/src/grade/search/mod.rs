@@ -5,49 +5,23 @@
 //! read, and notes tell the teacher about files that were not graded. Whatever may hold an answer
 //! that the search cannot use is an *obstacle*, and turns "not handed in" into "not graded".
 
+mod folders;
+
 use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use toml::Table;
+pub(super) use folders::{MAX_ENTRIES, OF_THE_BOOK, Place, SKIPPED};
 
 use super::engines::{self, Form};
 use super::handed_in::Student;
 use super::known::{self, Known, Label, Likeness};
 use super::{names, versions};
-use crate::catalogue::{FOLDER, Task};
+use crate::catalogue::Task;
 use crate::text;
 
 /// The maximum size of an answer, in bytes.
 pub(super) const MAX_BYTES: u64 = 1 << 20;
-/// The maximum depth of the search, and the maximum number of files and folders that it visits.
-const MAX_DEPTH: usize = 16;
-pub(super) const MAX_ENTRIES: usize = 50_000;
-/// Inside a crate, these folders contain files that came with the repository, not answers.
-const NOT_ANSWERS: [&str; 9] = [
-    "kernel", "tests", "tasks", "benches", "examples", "stages", "api", "grader", "host",
-];
-/// The book's own folders in a copy of the whole repository.
-pub(super) const OF_THE_BOOK: [&str; 8] = [
-    "book",
-    "chapters",
-    "demos",
-    "labs",
-    "raft-kernel",
-    "raft-kv",
-    "raft-node",
-    "tools",
-];
-/// Folders with generated files, the versions that `reset` has discarded, and the sample class.
-pub(super) const SKIPPED: [&str; 7] = [
-    ".progress",
-    "target",
-    "vendor",
-    "node_modules",
-    "site-packages",
-    "__pycache__",
-    "sample-class",
-];
 /// A document that is shorter than this and has an address may be a link to the answer.
 const MAX_LINK_BYTES: usize = 500;
 /// The maximum number of file names in a note.
@@ -78,25 +52,6 @@ impl Answer<'_> {
             .iter()
             .any(|it| names::is_hidden(&it.to_string_lossy()))
     }
-}
-
-/// What the folders above a file say about it.
-#[derive(Clone, Copy, Default)]
-pub(super) struct Place {
-    chapter: Option<u32>,
-    depth: usize,
-    scope: Scope,
-}
-
-/// Which files of a folder are considered.
-#[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
-enum Scope {
-    #[default]
-    All,
-    /// The folder has another purpose, so only what is evidently an answer.
-    Evident,
-    /// The same, but nothing in Rust: the book has its own answers here.
-    Engines,
 }
 
 /// A search through one student's submission.
@@ -228,90 +183,6 @@ impl<'a, 'b> Search<'a, 'b> {
         student.obstacles = self.obstacles;
         student.unread = self.packed;
         student.sources = self.sources;
-    }
-
-    pub(super) fn look_into(&mut self, folder: &Path, place: Place) {
-        let entries = match fs::read_dir(folder) {
-            Ok(entries) => entries.flatten(),
-            Err(error) => return self.obstacle(folder, &format!("cannot be read: {error}")),
-        };
-        let mut entries: Vec<_> = entries.collect();
-        entries.sort_by_key(fs::DirEntry::file_name);
-        let is_crate = folder.join("Cargo.toml").is_file();
-        let is_repository = is_crate && folder.join(FOLDER).is_dir();
-        let has_sources = is_crate || folder.join("src").is_dir();
-        let chapter = self.chapter_of_crate(folder).or(place.chapter);
-        for entry in entries {
-            self.entries += 1;
-            if self.entries > MAX_ENTRIES {
-                if self.entries == MAX_ENTRIES + 1 {
-                    let what = format!(
-                        "and everything after it was skipped: there are more than \
-                         {MAX_ENTRIES} files"
-                    );
-                    self.obstacle(&entry.path(), &what);
-                }
-                return;
-            }
-            let name = entry.file_name().to_string_lossy().into_owned();
-            let Ok(kind) = entry.file_type() else {
-                continue;
-            };
-            let path = entry.path();
-            if names::is_litter(&name, kind.is_dir()) {
-                continue;
-            }
-            if kind.is_dir() {
-                if SKIPPED.contains(&&*name) {
-                    continue;
-                }
-                if place.depth == MAX_DEPTH {
-                    self.obstacle(&path, "was not searched, because it is nested too deeply");
-                    continue;
-                }
-                let is_the_books = is_repository && OF_THE_BOOK.contains(&&*name)
-                    || has_sources && NOT_ANSWERS.contains(&&*name);
-                // The chapters have readers keep their programs and data in the repository.
-                let is_the_readers =
-                    ["mine", "data"].contains(&&*name) && folder.join(FOLDER).is_dir();
-                let scope = if is_the_books {
-                    Scope::Engines
-                } else if is_the_readers || names::is_hidden(&name) {
-                    Scope::Evident
-                } else {
-                    Scope::All
-                };
-                let inside = Place {
-                    chapter: self.known_chapter(names::chapter(&name)).or(chapter),
-                    depth: place.depth + 1,
-                    scope: scope.max(place.scope),
-                };
-                self.look_into(&path, inside);
-            } else if kind.is_file() {
-                if self.is_in(place.scope, &path, &name) {
-                    self.look_at(&path, &name, chapter, is_crate);
-                }
-            } else if place.scope == Scope::All {
-                self.obstacle(
-                    &path,
-                    "was not graded, because it is a link, not a regular file",
-                );
-            }
-        }
-    }
-
-    fn is_in(&self, scope: Scope, path: &Path, name: &str) -> bool {
-        let is_rust = path.extension().is_some_and(|it| it == "rs");
-        match scope {
-            Scope::All => true,
-            // A student may have edited the starter in place of its copy.
-            Scope::Engines if is_rust && name != "starter.rs" => false,
-            Scope::Evident if name == engines::SCRIPT || names::archive(name).is_some() => true,
-            _ => {
-                engines::is_source(name)
-                    && read_answer(path).is_ok_and(|it| self.is_evident(&it, is_rust))
-            }
-        }
     }
 
     /// Whether this text contains an answer, whatever its file is called.
@@ -498,14 +369,6 @@ impl Search<'_, '_> {
 
     fn known_chapter(&self, number: Option<u32>) -> Option<u32> {
         number.filter(|number| self.known.iter().any(|it| it.task.chapter == *number))
-    }
-
-    /// If this folder contains the crate of a chapter, returns the chapter's number.
-    fn chapter_of_crate(&self, folder: &Path) -> Option<u32> {
-        let manifest: Table = read_answer(&folder.join("Cargo.toml")).ok()?.parse().ok()?;
-        let name = manifest.get("package")?.get("name")?.as_str()?;
-        let known = self.known.iter().find(|it| it.task.package == name);
-        known.map(|it| it.task.chapter)
     }
 
     fn note(&mut self, path: &Path, what: &str) {
