@@ -113,16 +113,16 @@ fn rank(answer: &Answer<'_>) -> ([bool; 6], Reverse<usize>) {
         answer.text.is_ok(),
         answer.is_begun(),
         answer.form.is_main(),
-        answer
-            .file
-            .file_name()
-            .is_some_and(|it| it.eq_ignore_ascii_case(&name)),
-        answer.file.ends_with(Path::new("src").join(&name)),
         !answer.file.iter().any(|it| {
             ["backup", "old", "solution", "solutions"]
                 .iter()
                 .any(|name| it.eq_ignore_ascii_case(name))
         }),
+        answer
+            .file
+            .file_name()
+            .is_some_and(|it| it.eq_ignore_ascii_case(&name)),
+        answer.file.ends_with(Path::new("src").join(&name)),
     ];
     (merits, Reverse(answer.file.components().count()))
 }

@@ -88,7 +88,7 @@ fn the_alphabet_does_not_decide_a_mark() {
     }
     let wrong = PYTHON.replace("self.voted_for in (None, sender)", "True");
     let teacher = Teacher::of(&[
-        ("anna/my-raft/raft.py", PYTHON),
+        ("anna/my-raft/raft-1.py", PYTHON),
         ("anna/old/raft.py", &wrong),
         ("ben/my-raft/raft.py", PYTHON),
         ("ben/spare/raft.py", &wrong),
@@ -98,4 +98,16 @@ fn the_alphabet_does_not_decide_a_mark() {
         1,
         &["anna 8/8", "/8?", "ben: not graded"],
     );
+}
+
+#[test]
+fn a_file_for_each_student_is_not_taken_for_one_submission() {
+    for names in [["anna.py", "ben.py"], ["raft_1001.py", "raft_1002.py"]] {
+        let teacher = Teacher::of(&names.map(|it| (it, PYTHON)));
+        teacher.expect(
+            teacher.command("class", &[]),
+            1,
+            &["is not in a student's folder"],
+        );
+    }
 }

@@ -130,12 +130,15 @@ impl<'a, 'b> Search<'a, 'b> {
     /// Whether there are answers, all directly in the folder, and not `anna.py` beside `ben.py`.
     pub(crate) fn is_flat(&self) -> bool {
         let is_at_top = |it: &Answer<'_>| it.file.components().count() == 1;
+        let is_id = |word: &&str| word.len() > 3 && names::is_number(word);
         let is_renamed = |it: &&Answer<'_>| {
             let stem = it.file.file_stem().map(|it| it.to_string_lossy());
             it.is_begun()
                 && it.form.is_main()
                 && it.form.rank() == Form::Rust.rank()
-                && stem.is_some_and(|stem| !stem.starts_with(&it.task.name))
+                && stem.is_some_and(|stem| {
+                    !stem.starts_with(&it.task.name) || names::words(&stem).iter().any(is_id)
+                })
         };
         let renamed: Vec<_> = self
             .found
