@@ -221,9 +221,7 @@ fn rank<'a>(
 ) -> (Reverse<&'a str>, bool, bool, usize) {
     (
         Reverse(student.attempt_of(folder)),
-        relative
-            .iter()
-            .any(|it| names::is_hidden(&it.to_string_lossy())),
+        names::has_hidden_part(relative),
         relative.file_name() != Path::new(chapter.crate_folder()).file_name(),
         relative.components().count(),
     )

@@ -40,7 +40,7 @@ pub(crate) struct Student<'a> {
     pub(crate) unread: Option<String>,
     /// Code that may be an engine, but does not say how to start it.
     pub(crate) sources: Vec<String>,
-    /// The student's own code in other languages than Rust.
+    /// The student's own code in languages other than Rust.
     pub(super) code: Vec<PathBuf>,
     pub(super) rivals: Vec<Rival<'a>>,
     /// The note that this may be the work of several students.

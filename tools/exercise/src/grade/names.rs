@@ -46,9 +46,14 @@ pub(crate) fn is_litter(name: &str, is_folder: bool) -> bool {
         || LITTER.contains(&name.to_lowercase().as_str())
 }
 
-/// Students with only one name are often registered with a dot as the other.
+/// Whether a name begins with a dot. Names from a platform are exempt, because a student without a
+/// first name may be registered as `. Anna`.
 pub(crate) fn is_hidden(name: &str) -> bool {
     name.starts_with('.') && sender(name).is_none()
+}
+
+pub(crate) fn has_hidden_part(path: &Path) -> bool {
+    path.iter().any(|it| is_hidden(&it.to_string_lossy()))
 }
 
 pub(crate) fn is_number(text: &str) -> bool {

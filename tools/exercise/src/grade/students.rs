@@ -79,6 +79,10 @@ impl Class<'_> {
         }
     }
 
+    fn is_listed(&self, sender: &Sender<'_>) -> bool {
+        self.list.is_some_and(|list| list.row_of(sender).is_some())
+    }
+
     fn row_called(&self, name: &str) -> Option<usize> {
         self.list?.row_called(name)
     }
@@ -90,22 +94,22 @@ impl Class<'_> {
         }
         let inside = entries(&folder.path).ok()?;
         let senders: Vec<_> = self.senders(&inside).into_iter().flatten().collect();
-        let is_listed = |it: &Sender<'_>| self.list.and_then(|list| list.row_of(it)).is_some();
         let is_another = |it: &Sender<'_>| it.id != senders[0].id;
         let called = inside.iter().filter_map(|it| self.row_called(&it.name));
-        let has_students =
-            senders.iter().any(|it| is_listed(it) || is_another(it)) || called.count() > 1;
+        let has_students = senders
+            .iter()
+            .any(|it| self.is_listed(it) || is_another(it))
+            || called.count() > 1;
         has_students.then_some(inside)
     }
 
     /// For each entry of a folder, the student whom a platform has named in it.
     fn senders<'e>(&self, all: &'e [Entry]) -> Vec<Option<Sender<'e>>> {
-        let is_listed = |it: &Sender<'_>| self.list.and_then(|list| list.row_of(it)).is_some();
         let mut senders: Vec<_> = all.iter().map(|it| names::sender(&it.name)).collect();
         let mut blackboard: Vec<_> = senders.iter_mut().flatten().collect();
         blackboard.retain(|it| it.platform == Platform::Blackboard);
-        // Both the assignment and a user name may contain `_`. The assignment is what all keys
-        // begin with: as much as fits the class list best, and else as much as possible.
+        // Both the assignment and a user name may contain `_`. The assignment is a common prefix
+        // of all keys: the one that fits the class list best, or else the longest.
         let first = blackboard.first().map_or("", |it| it.key);
         let ends = first.match_indices('_').map(|(at, _)| at + 1);
         let ends = ends.filter(|end| {
@@ -114,7 +118,10 @@ impl Class<'_> {
                 .all(|it| it.key.starts_with(&first[..*end]))
         });
         let fit = |end: &usize| {
-            let listed = blackboard.iter().map(|it| it.after(*end)).filter(is_listed);
+            let listed = blackboard
+                .iter()
+                .map(|it| it.after(*end))
+                .filter(|it| self.is_listed(it));
             listed.map(|it| it.id.len()).sum::<usize>()
         };
         if let Some(end) = ends.max_by_key(fit) {
@@ -135,7 +142,7 @@ impl Class<'_> {
             it.platform != Platform::Canvas || files.contains(it.key) || folders[it.key] == 1
         };
         let believed = all.iter().zip(senders).map(|(entry, sender)| {
-            let listed = names::canvas(&entry.name).filter(is_listed);
+            let listed = names::canvas(&entry.name).filter(|it| self.is_listed(it));
             sender.filter(is_likely).or(listed)
         });
         believed.collect()
@@ -165,7 +172,8 @@ impl Class<'_> {
             student.id.clone_from(&entry.name);
         }
         let name = sender.map_or(&*entry.name, |it| it.file);
-        // Canvas numbers a repeated name, so this is more like `lab_1_1001_a.rs`, `lab_1_1002_a.rs`.
+        // Canvas never gives one student two files of the same name. Such files were probably named
+        // by a teacher, as in `lab_1_1001_a.rs` and `lab_1_1002_a.rs`.
         let is_twin = |it: &&Entry| it.name == name && !it.path.ends_with(&entry.name);
         if let Some(twin) = student
             .entries

@@ -16,7 +16,7 @@ use crate::code;
 pub(super) struct Rival<'a> {
     pub(super) task: &'a Task,
     pub(super) note: String,
-    /// Whether it had as good a claim as the graded one, which makes any failure doubtful.
+    /// Whether it ranks as high as the graded version, which makes any failure doubtful.
     pub(super) is_tied: bool,
 }
 

@@ -51,9 +51,9 @@ pub(crate) struct Place {
 enum Scope {
     #[default]
     All,
-    /// The folder has another purpose, so only what is evidently an answer.
+    /// Only files that are evidently answers, because the folder has another purpose.
     Evident,
-    /// The same, but nothing in Rust: the book has its own answers here.
+    /// Only engines in other languages, and starters. Any other Rust code here is the book's.
     Engines,
 }
 

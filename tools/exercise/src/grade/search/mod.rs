@@ -48,9 +48,7 @@ impl Answer<'_> {
     }
 
     pub(super) fn is_hidden(&self) -> bool {
-        self.file
-            .iter()
-            .any(|it| names::is_hidden(&it.to_string_lossy()))
+        names::has_hidden_part(&self.file)
     }
 }
 
