@@ -35,12 +35,12 @@ pub(crate) const CRATES: [&str; 2] = [ENGINE, NODE];
 const MEMBERS: [&str; 8] = [
     ENGINE,
     NODE,
-    "tools/diagram",
+    "tools/lib/diagram",
     "tools/harness",
     "tools/playground",
     "tools/sim",
-    "tools/toolkit",
-    "tools/trace",
+    "tools/lib/toolkit",
+    "tools/lib/trace",
 ];
 
 /// The files and folders that are copied from each member, if they exist.

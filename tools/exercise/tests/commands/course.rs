@@ -27,11 +27,11 @@ impl Course {
         let mut files = Files::new();
         for folder in [
             "exercises/raft",
-            "tools/diagram",
+            "tools/lib/diagram",
             "tools/exercise",
             "tools/harness",
             "tools/start",
-            "tools/toolkit",
+            "tools/lib/toolkit",
         ] {
             gather(&real, Path::new(folder), &mut files).unwrap();
         }

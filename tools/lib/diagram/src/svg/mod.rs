@@ -21,10 +21,10 @@ use crate::steps::{KeepAlive, steps};
 use crate::trace::{Change, Event, Fate, Role, Trace, What};
 
 /// The stylesheet of all diagrams. Pages with diagrams must include it.
-pub const STYLE: &str = include_str!("../../../../book/theme/diagram.css");
+pub const STYLE: &str = include_str!("../../../../../book/theme/diagram.css");
 
 /// The script that lets a reader step through each `figure.stepper` of a page.
-pub const SCRIPT: &str = include_str!("../../../../book/theme/stepper.js");
+pub const SCRIPT: &str = include_str!("../../../../../book/theme/stepper.js");
 
 /// Where a picture is shown.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
