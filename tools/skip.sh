@@ -1,6 +1,6 @@
 # shellcheck shell=bash
 # The one way for a script to say that a check cannot run. Use it with `source`.
-# The tests in Rust follow the same rule; see tools/harness/src/needs.rs.
+# The tests in Rust follow the same rule; see tools/test/harness/src/needs.rs.
 
 # skip_check WHAT WHY: prints `skipped: WHAT, because WHY`. With REQUIRE_ALL_CHECKS=1, which .ci/run
 # sets in CI, it ends the script with an error instead.

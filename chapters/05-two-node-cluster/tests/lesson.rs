@@ -1,13 +1,13 @@
 //! The claims of chapter 05. `cargo exercise test 05` checks them on your own crate.
 
-// The program is compiled against wrappers that watch it; see `tools/lesson`.
+// The program is compiled against wrappers that watch it; see `tools/test/lesson`.
 extern crate lesson as raft_kernel;
 
 #[allow(dead_code, unreachable_pub)]
 #[path = "../src/main.rs"]
 mod program;
 
-#[path = "../../../tools/lesson/shared/channel_node.rs"]
+#[path = "../../../tools/test/lesson/shared/channel_node.rs"]
 mod channel_node;
 
 use channel_node::{Tested, prints_numbers};

@@ -1,15 +1,15 @@
 //! The claims of chapter 07. `cargo exercise test 07` checks them on your own crate.
 
-// The program is compiled against wrappers that watch it; see `tools/lesson`.
+// The program is compiled against wrappers that watch it; see `tools/test/lesson`.
 extern crate lesson as raft_kernel;
 
 #[allow(dead_code, unreachable_pub)]
 #[path = "../src/main.rs"]
 mod program;
 
-#[path = "../../../tools/lesson/shared/channel_node.rs"]
+#[path = "../../../tools/test/lesson/shared/channel_node.rs"]
 mod channel_node;
-#[path = "../../../tools/lesson/shared/sum.rs"]
+#[path = "../../../tools/test/lesson/shared/sum.rs"]
 mod sum;
 
 use channel_node::{Tested, prints_numbers};

@@ -12,9 +12,9 @@ use program::*;
 #[path = "../src/routes.rs"]
 mod routes;
 
-#[path = "../../../tools/lesson/shared/minority.rs"]
+#[path = "../../../tools/test/lesson/shared/minority.rs"]
 mod minority;
-#[path = "../../../tools/lesson/shared/service.rs"]
+#[path = "../../../tools/test/lesson/shared/service.rs"]
 mod service;
 
 use harness::poll::blocking::{eventually, until};

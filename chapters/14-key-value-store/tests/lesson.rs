@@ -12,11 +12,11 @@ use program::*;
 #[path = "../src/shell.rs"]
 mod shell;
 
-#[path = "../../../tools/lesson/shared/minority.rs"]
+#[path = "../../../tools/test/lesson/shared/minority.rs"]
 mod minority;
-#[path = "../../../tools/lesson/shared/store.rs"]
+#[path = "../../../tools/test/lesson/shared/store.rs"]
 mod rules;
-#[path = "../../../tools/lesson/shared/service.rs"]
+#[path = "../../../tools/test/lesson/shared/service.rs"]
 mod service;
 
 use harness::Console;

@@ -16,11 +16,11 @@ mod kv;
 #[path = "../src/watches.rs"]
 mod watches;
 
-#[path = "../../../tools/lesson/shared/minority.rs"]
+#[path = "../../../tools/test/lesson/shared/minority.rs"]
 mod minority;
-#[path = "../../../tools/lesson/shared/store.rs"]
+#[path = "../../../tools/test/lesson/shared/store.rs"]
 mod rules;
-#[path = "../../../tools/lesson/shared/service.rs"]
+#[path = "../../../tools/test/lesson/shared/service.rs"]
 mod service;
 
 use std::time::Duration;

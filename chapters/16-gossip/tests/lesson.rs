@@ -7,7 +7,7 @@ mod program;
 #[allow(unused_imports, clippy::wildcard_imports)]
 use program::*;
 
-#[path = "../../../tools/lesson/shared/service.rs"]
+#[path = "../../../tools/test/lesson/shared/service.rs"]
 mod service;
 
 use std::collections::BTreeSet;

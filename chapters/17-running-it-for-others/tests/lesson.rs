@@ -1,6 +1,6 @@
 //! A few claims of chapter 17 about `raft-kv`. `--test claims` runs all tests of the product.
 
-#[path = "../../../tools/lesson/shared/service.rs"]
+#[path = "../../../tools/test/lesson/shared/service.rs"]
 mod service;
 
 use std::process::Command;

@@ -22,7 +22,7 @@ const PASSED: &str = "check passed: ";
 /// The maximum number of lines to show from the student's output.
 const MAX_LINES: usize = 20;
 /// A panic in one of these folders comes from a test, not from the student's code.
-const TEST_FOLDERS: [&str; 3] = ["/tests/", "/tools/harness/", "/tools/lesson/"];
+const TEST_FOLDERS: [&str; 2] = ["/tests/", "/tools/test/"];
 
 /// The result of testing a claim.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -36,7 +36,7 @@ const MEMBERS: [&str; 8] = [
     ENGINE,
     NODE,
     "tools/lib/diagram",
-    "tools/harness",
+    "tools/test/harness",
     "tools/playground",
     "tools/sim",
     "tools/lib/toolkit",

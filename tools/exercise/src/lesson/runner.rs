@@ -24,7 +24,7 @@ use crate::{bench, text};
 
 const LESSON: &str = "tests/lesson.rs";
 /// Test code that several chapters include.
-const SHARED: &str = "tools/lesson/shared";
+const SHARED: &str = "tools/test/lesson/shared";
 /// The folder with the adapted sources.
 pub(super) const ADAPTED: &str = "adapted-src";
 /// Later errors of the compiler often follow from the first ones.

@@ -29,7 +29,7 @@ impl Course {
             "exercises/raft",
             "tools/lib/diagram",
             "tools/exercise",
-            "tools/harness",
+            "tools/test/harness",
             "tools/start",
             "tools/lib/toolkit",
         ] {

@@ -12,7 +12,7 @@ fn main() {}
 const LESSON: &str = r#"
 #[path = "../src/main.rs"]
 mod program;
-#[path = "../../../tools/lesson/shared/ten.rs"]
+#[path = "../../../tools/test/lesson/shared/ten.rs"]
 mod ten;
 
 #[test]
@@ -34,7 +34,7 @@ fn with_chapter(number: &str) -> Tiny {
     write("Cargo.toml", "[[bin]]\nname = 'ours'\npath = 'src/main.rs'");
     write("src/main.rs", PROGRAM);
     write("tests/lesson.rs", LESSON);
-    tiny.write("tools/lesson/shared/ten.rs", SHARED);
+    tiny.write("tools/test/lesson/shared/ten.rs", SHARED);
     tiny.write(&format!("tools/start/manifests/{number}.toml"), MANIFEST);
     tiny
 }

@@ -1,6 +1,6 @@
 //! The claims of sitting 10b. `cargo exercise test 10b` checks them on your own crate.
 
-// The program is compiled against wrappers that watch it; see `tools/lesson`.
+// The program is compiled against wrappers that watch it; see `tools/test/lesson`.
 extern crate lesson as raft_kernel;
 extern crate lesson_tokio as tokio;
 
@@ -8,11 +8,11 @@ extern crate lesson_tokio as tokio;
 #[path = "../src/main.rs"]
 mod program;
 
-#[path = "../../../../../tools/lesson/shared/clients.rs"]
+#[path = "../../../../../tools/test/lesson/shared/clients.rs"]
 mod clients;
-#[path = "../../../../../tools/lesson/shared/fixed_node.rs"]
+#[path = "../../../../../tools/test/lesson/shared/fixed_node.rs"]
 mod network_node;
-#[path = "../../../../../tools/lesson/shared/transport.rs"]
+#[path = "../../../../../tools/test/lesson/shared/transport.rs"]
 mod transport;
 
 use lesson::claims::{replication, snapshots};

@@ -3,9 +3,12 @@
 
 macro_rules! env {
     ("CARGO_BIN_EXE_small") => {
-        std::env!("CARGO_BIN_EXE_ch10-small")
+        std::env!("CARGO_BIN_EXE_ch12-small")
+    };
+    ("CARGO_TARGET_TMPDIR") => {
+        concat!(std::env!("CARGO_TARGET_TMPDIR"), "/ch12")
     };
 }
 
-#[path = "../../../chapters/10-separate-processes/tests/cluster.rs"]
+#[path = "../../../../chapters/12-write-ahead-log/tests/cluster.rs"]
 mod cluster;

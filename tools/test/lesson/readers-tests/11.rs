@@ -10,5 +10,5 @@ macro_rules! env {
     };
 }
 
-#[path = "../../../chapters/11-persistence-shutdown/tests/cluster.rs"]
+#[path = "../../../../chapters/11-persistence-shutdown/tests/cluster.rs"]
 mod cluster;

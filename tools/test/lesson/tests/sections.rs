@@ -12,7 +12,7 @@ fn files(folder: &Path) -> Vec<PathBuf> {
 
 #[test]
 fn every_section_that_a_failure_names_is_in_the_book() {
-    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
+    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../..");
     let mut sections = Vec::new();
     for page in files(&root.join("book/src")) {
         if page.parent().unwrap().ends_with("src") && page.extension().is_some_and(|it| it == "md")
@@ -29,7 +29,7 @@ fn every_section_that_a_failure_names_is_in_the_book() {
     let mut named = Vec::new();
     for file in [
         files(&root.join("chapters")),
-        files(&root.join("tools/lesson")),
+        files(&root.join("tools/test/lesson")),
     ]
     .concat()
     {
