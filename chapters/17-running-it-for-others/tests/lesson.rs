@@ -12,7 +12,9 @@ use serde_json::Value;
 use service::{Data, http, same};
 
 fn raft_kv(data: &Data, arguments: &str) -> Command {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_raft-kv"));
+    // A plain `cargo test` compiles this file in `tools/test/chapter-17`, which renames the program.
+    let program = option_env!("CARGO_BIN_EXE_raft-kv").or(option_env!("CARGO_BIN_EXE_ch17"));
+    let mut command = Command::new(program.expect("both packages have the program"));
     command
         .current_dir(&data.0)
         .args(arguments.split_whitespace());

@@ -9,7 +9,8 @@
 
 use std::io::{self, BufRead, IsTerminal, Write};
 
-use crate::catalogue::{COURSE, Task};
+use catalogue::{COURSE, Task};
+
 use crate::check::Workspace;
 use crate::course::{Language, Tool, translated};
 use crate::failure::Failure;

@@ -10,10 +10,10 @@ use std::fs::{self, File};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use catalogue::Task;
 use toml::{Table, Value};
 use toolkit::copy::{Files, gather, lock, read_bytes, workspace, write};
 
-use crate::catalogue::Task;
 use crate::compile::{self, Compiled, Place, Reader};
 use crate::failure::Failure;
 use crate::process::Patience;

@@ -7,7 +7,8 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use crate::catalogue::{self, Chapter, Task};
+use catalogue::{Chapter, Task};
+
 use crate::claims::{self, LIMIT, Outcome, Tried};
 use crate::compile::{self, Compiled, Place};
 use crate::copy;

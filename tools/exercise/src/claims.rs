@@ -8,7 +8,8 @@ use std::path::Path;
 use std::process::Command;
 use std::time::Duration;
 
-use crate::catalogue::{Claim, Task};
+use catalogue::{Claim, Task};
+
 use crate::failure::Failure;
 use crate::process::{Ended, Patience};
 use crate::timed::{self, UNBOUNDED};

@@ -5,11 +5,11 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 use std::time::Duration;
 
+use catalogue::{COURSE, FOLDER, Task};
 use lexopt::{Arg, ValueExt as _};
 use start::Chapter;
 
 use crate::aid;
-use crate::catalogue::{self, COURSE, FOLDER, Task};
 use crate::check::{self, Workspace};
 use crate::course::{self, Language, Program, Tool};
 use crate::failure::Failure;
@@ -269,7 +269,7 @@ fn run(tool: Tool, command: Command, options: &Options) -> Result<(), Failure> {
 
 /// The commands for an engine in any language. They keep no record of progress.
 fn run_for_program(tool: Tool, command: Command, options: &Options) -> Result<(), Failure> {
-    let course = catalogue::built_in_course();
+    let course = course::built_in_course();
     let chosen = |selector: &str| {
         let why = format!("`{selector}` is not a stage. The course has raft.1 to raft.6");
         catalogue::choose_stages(&course, selector).unwrap_or(Err(Failure::Usage(why)))

@@ -6,9 +6,9 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Duration;
 
+use catalogue::Task;
 use serde::Deserialize;
 
-use crate::catalogue::Task;
 use crate::failure::Failure;
 use crate::process::Patience;
 use crate::timed::{self, UNBOUNDED};

@@ -5,8 +5,7 @@
 
 use std::fmt;
 
-/// A text, and the text that replaces it.
-pub(crate) type Replacement = [String; 2];
+use catalogue::Replacement;
 
 /// The error for a text to replace that does not occur exactly once.
 #[derive(Debug, PartialEq, Eq)]

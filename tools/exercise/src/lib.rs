@@ -26,7 +26,6 @@
 //!
 //! | module | purpose |
 //! |---|---|
-//! | `catalogue` | reads the descriptions of all tasks |
 //! | `progress` | stores the student's progress |
 //! | `compile` | compiles tests with cargo |
 //! | `claims` | runs the tests of a task, one for each claim |
@@ -38,7 +37,6 @@
 //! | `course` | compiles, checks and verifies engines of the course "Write Raft yourself" |
 //! | `lesson` | runs a chapter's tests on the reader's own crate |
 //! | `grade` | grades the answers of a class |
-//! | `teaching` | tables for the teacher's pages of the book |
 //! | `offline` | makes a copy of the repository for a class without a network |
 //! | `verify` | tests the tasks themselves, as CI does |
 //! | `edit` | turns a solution into a wrong answer |
@@ -60,7 +58,6 @@ macro_rules! course_file {
 
 mod aid;
 mod bench;
-mod catalogue;
 mod check;
 mod claims;
 mod cli;
@@ -73,11 +70,10 @@ mod lesson;
 mod offline;
 mod progress;
 mod sample;
-mod teaching;
 mod timed;
 mod verify;
 
+pub use catalogue::{misconceptions, timetable};
 pub use cli::{main, standalone};
-pub use teaching::{misconceptions, timetable};
 
 use toolkit::{copy, failure, process, root, say, text, words};

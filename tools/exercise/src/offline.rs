@@ -11,9 +11,9 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Duration;
 
+use catalogue::{Task, read_toml};
 use serde::Deserialize;
 
-use crate::catalogue::{Task, read_toml};
 use crate::check::Workspace;
 use crate::copy::{Files, gather, read_bytes};
 use crate::failure::Failure;

@@ -8,7 +8,8 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use crate::catalogue::{COURSE, FOLDER, Task};
+use catalogue::{COURSE, FOLDER, Task};
+
 use crate::code;
 use crate::copy;
 use crate::failure::Failure;

@@ -7,7 +7,8 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use crate::catalogue::{FOLDER, Task};
+use catalogue::{FOLDER, Task};
+
 use crate::failure::Failure;
 use crate::process::{self, Patience};
 use crate::say;

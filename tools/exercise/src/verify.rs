@@ -26,8 +26,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::time::Instant;
 
+use catalogue::{Kind, Level, Task, Wrong};
+
 use crate::bench::Bench;
-use crate::catalogue::{self, Kind, Level, Task, Wrong};
 use crate::check::Workspace;
 use crate::claims::{self, Outcome};
 use crate::compile::Compiled;

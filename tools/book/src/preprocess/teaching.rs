@@ -1,4 +1,4 @@
-//! `{{#timetable}}` and `{{#misconceptions NN}}` show tables for teachers. `exercise_tool` creates
+//! `{{#timetable}}` and `{{#misconceptions NN}}` show tables for teachers. `catalogue` creates
 //! them from the exercises and the chapters' pages, so they are always up to date.
 
 use crate::finding::Problem;
@@ -9,7 +9,7 @@ const HOW_TO_FIX: &str = "make sure that `cargo exercise list` shows all exercis
 
 /// Returns a table of the time that each chapter takes.
 pub(crate) fn timetable(workspace: &Workspace) -> Result<String, Problem> {
-    exercise_tool::timetable(&workspace.root).map_err(|what| Problem::new(what, HOW_TO_FIX))
+    catalogue::timetable(&workspace.root).map_err(|what| Problem::new(what, HOW_TO_FIX))
 }
 
 /// Returns a collapsed table of the misconceptions behind wrong answers to the chapter's exercises.
@@ -21,7 +21,7 @@ pub(crate) fn misconceptions(chapter: &str, workspace: &Workspace) -> Result<Str
             "write {{#misconceptions 01}}",
         )
     })?;
-    let table = exercise_tool::misconceptions(&workspace.root, number)
+    let table = catalogue::misconceptions(&workspace.root, number)
         .map_err(|what| Problem::new(what, HOW_TO_FIX))?;
     if table.is_empty() {
         return Ok(table);

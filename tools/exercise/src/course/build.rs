@@ -10,9 +10,9 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 use std::{env, fs};
 
+use catalogue::Task;
 use serde::Deserialize;
 
-use crate::catalogue::Task;
 use crate::compile::REMARK;
 use crate::failure::Failure;
 use crate::process::{self, Bounds, Ended, Patience};

@@ -28,7 +28,8 @@ pub(crate) use program::{Program, SOURCES, Tool, quoted};
 pub(crate) use verify::verify;
 pub(crate) use wording::translated;
 
-use crate::catalogue::Task;
+use catalogue::Task;
+
 use crate::check::Workspace;
 use crate::failure::Failure;
 use crate::progress::Status;
@@ -40,6 +41,20 @@ const PICTURE: &str = "target/raft/run.svg";
 /// From this many seeds on, optimising takes less time than it saves.
 const MANY_SEEDS: u64 = 2_000;
 const MAX_SEEDS: u64 = 10_000_000;
+
+/// The stages of the course as they were when this program was compiled.
+pub(crate) fn built_in_course() -> Vec<Task> {
+    let files = [
+        course_file!("stages/1/task.toml"),
+        course_file!("stages/2/task.toml"),
+        course_file!("stages/3/task.toml"),
+        course_file!("stages/4/task.toml"),
+        course_file!("stages/5/task.toml"),
+        course_file!("stages/6/task.toml"),
+    ];
+    let stage = |(number, text)| catalogue::stage(number, text).expect("a valid task.toml");
+    (1..).zip(files).map(stage).collect()
+}
 
 /// The options of `check` for a stage. The help text explains them.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

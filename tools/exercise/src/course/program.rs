@@ -6,11 +6,11 @@ use std::process::Command;
 use std::time::{Duration, SystemTime};
 use std::{env, fmt, fs};
 
+use catalogue::Task;
 use walkdir::{DirEntry, WalkDir};
 
 use super::build::{self, Check, Scored, Trial, with_seeds};
 use super::{Language, Options, PICTURE, translated};
-use crate::catalogue::Task;
 use crate::failure::Failure;
 use crate::process::{Bounds, Patience};
 use crate::timed::{self, Timed, UNBOUNDED};

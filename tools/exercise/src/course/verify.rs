@@ -18,12 +18,12 @@ use std::path::Path;
 use std::thread;
 use std::time::{Duration, Instant};
 
+use catalogue::{COURSE_FOLDER, Replacement, Task, read_toml};
 use serde::Deserialize;
 
 use super::build::{Built, Engine, Grader, Profile};
-use crate::catalogue::{COURSE_FOLDER, Task, read_toml};
 use crate::check::Workspace;
-use crate::edit::{self, Replacement};
+use crate::edit;
 use crate::failure::Failure;
 use crate::sample::{self, Chosen, Scope};
 use crate::verify::MIN_HINTS;

@@ -78,8 +78,8 @@ fn go_name(name: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::catalogue::{Task, built_in_course};
     use crate::course::LANGUAGES;
+    use crate::course::{Task, built_in_course};
 
     fn text_of(stage: &Task) -> String {
         format!("{} {}", stage.about.asks, stage.about.hints.join(" "))

@@ -7,9 +7,10 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
+use catalogue::Task;
+
 use super::known::Known;
 use crate::bench::Bench;
-use crate::catalogue::Task;
 use crate::compile::Compiled;
 use crate::failure::Failure;
 

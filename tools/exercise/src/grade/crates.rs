@@ -4,6 +4,7 @@ use std::cmp::Reverse;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use catalogue::{Claim, FOLDER};
 use start::Chapter;
 use walkdir::{DirEntry, WalkDir};
 
@@ -11,7 +12,6 @@ use super::handed_in::{Entry, Student};
 use super::scores::{self, ClaimScore, Score, State, TaskScore};
 use super::witness::Trial;
 use super::{GradeOptions, names, results, search, students, versions};
-use crate::catalogue::{Claim, FOLDER};
 use crate::claims::Outcome;
 use crate::compile;
 use crate::failure::Failure;

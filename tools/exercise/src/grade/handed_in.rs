@@ -4,12 +4,13 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use catalogue::FOLDER;
+
 use super::class_list::ClassList;
 use super::known::Known;
 use super::search::{Answer, Place, Search};
 use super::versions::Rival;
 use super::{GradeOptions, copies, engines, names, results, students};
-use crate::catalogue::FOLDER;
 use crate::failure::Failure;
 
 /// A student's submission.

@@ -6,8 +6,9 @@
 
 use std::path::Path;
 
+use catalogue::Task;
+
 use super::{copies, names};
-use crate::catalogue::Task;
 use crate::code;
 use crate::failure::Failure;
 use crate::text;

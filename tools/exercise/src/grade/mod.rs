@@ -57,6 +57,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use build::{Builder, Built};
+use catalogue::Task;
 use engines::Form;
 use handed_in::{Student, Submissions};
 use known::Known;
@@ -67,7 +68,6 @@ use stages::Stages;
 use witness::Trial;
 
 use crate::bench::Bench;
-use crate::catalogue::Task;
 use crate::check::Workspace;
 use crate::claims::Outcome;
 use crate::course;

@@ -5,6 +5,8 @@
 
 use std::path::{self, Path, PathBuf};
 
+use catalogue::Task;
+
 use super::engines::{self, Form, SCRIPT};
 use super::handed_in::Student;
 use super::project::{Library, Project};
@@ -12,7 +14,6 @@ use super::results::Interim;
 use super::scores::{State, TaskScore};
 use super::search::{Answer, listed};
 use super::{GradeOptions, copies, errors, stages};
-use crate::catalogue::Task;
 use crate::course::{Language, Program, quoted};
 use crate::failure::Failure;
 use crate::progress;

@@ -5,13 +5,13 @@
 
 use std::path::PathBuf;
 
+use catalogue::{COURSE, Claim, Task, Wrong};
 use serde::{Serialize, Serializer};
 
 use super::handed_in::Student;
 use super::known::Likeness;
 use super::search::Answer;
 use super::witness::Trial;
-use crate::catalogue::{COURSE, Claim, Task, Wrong};
 use crate::claims::Outcome;
 use crate::course::{Scored, Verdict};
 use crate::failure::Failure;

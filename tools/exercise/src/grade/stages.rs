@@ -1,6 +1,8 @@
 //! Grades the engines of the course. Each scenario of a stage, and each hundred of its seeds, is a
 //! claim.
 
+use catalogue::{Claim, Task};
+
 use super::engines::{Form, SCRIPT};
 use super::handed_in::Student;
 use super::programs::{Graded, Programs};
@@ -8,7 +10,6 @@ use super::results::Interim;
 use super::scores::{State, TaskScore};
 use super::search::{Answer, listed};
 use super::{GradeOptions, errors};
-use crate::catalogue::{Claim, Task};
 use crate::check::Workspace;
 use crate::course::{Built, Check, Grader, Profile, Program, Scored, Verdict};
 use crate::failure::Failure;

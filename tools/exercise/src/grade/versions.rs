@@ -4,11 +4,12 @@ use std::cmp::Reverse;
 use std::collections::BTreeSet;
 use std::path::Path;
 
+use catalogue::{FOLDER, Task};
+
 use super::engines::{self, Form};
 use super::handed_in::Student;
 use super::names;
 use super::search::{Answer, listed};
-use crate::catalogue::{FOLDER, Task};
 use crate::code;
 
 /// A version that was not graded. It makes a zero doubtful.

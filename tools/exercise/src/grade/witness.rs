@@ -18,7 +18,8 @@ use std::process::Command;
 use std::thread;
 use std::time::{Duration, Instant};
 
-use crate::catalogue::{Claim, Task};
+use catalogue::{Claim, Task};
+
 use crate::claims::{self, Outcome};
 use crate::failure::Failure;
 use crate::process::{Bounds, Ended, Patience};

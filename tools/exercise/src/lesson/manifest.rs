@@ -2,12 +2,12 @@
 
 use std::path::Path;
 
+use catalogue::read_toml;
 use toml::{Table, Value, toml};
 
 use super::runner::ADAPTED;
 use super::{Crate, MAIN, simulation};
 use crate::bench;
-use crate::catalogue::read_toml;
 use crate::failure::Failure;
 
 pub(super) const NAME: &str = "Cargo.toml";

@@ -8,12 +8,12 @@ use std::fs::{self, File};
 use std::path::{MAIN_SEPARATOR, Path, PathBuf};
 use std::time::{Duration, Instant};
 
+use catalogue::Claim;
 use start::Chapter;
 
 use super::manifest::{self, Template};
 use super::simulation;
 use super::sources::{self, Crate, MAIN};
-use crate::catalogue::Claim;
 use crate::claims::{self, Outcome};
 use crate::compile::{self, Compiled, Place, Reader};
 use crate::copy::{self, Files};

@@ -27,6 +27,7 @@ impl Course {
         let mut files = Files::new();
         for folder in [
             "exercises/raft",
+            "tools/lib/catalogue",
             "tools/lib/diagram",
             "tools/exercise",
             "tools/test/harness",

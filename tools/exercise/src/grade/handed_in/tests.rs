@@ -4,12 +4,12 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use catalogue::Task;
 use tempfile::TempDir;
 
 use super::super::GradeOptions;
 use super::super::known::{Known, Likeness};
 use super::{Submissions, read};
-use crate::catalogue::Task;
 use crate::failure::Failure;
 
 /// The first lines of the starters: two chapters have a `prediction`, one has a `ready_loop`.

@@ -3,10 +3,10 @@
 use std::fs;
 use std::path::Path;
 
+use catalogue::FOLDER;
 use toml::Table;
 
 use super::{Search, read_answer};
-use crate::catalogue::FOLDER;
 use crate::grade::{engines, names};
 
 /// The maximum depth of the search, and the maximum number of files and folders that it visits.

@@ -13,11 +13,12 @@ use std::path::{Path, PathBuf};
 
 pub(super) use folders::{MAX_ENTRIES, OF_THE_BOOK, Place, SKIPPED};
 
+use catalogue::Task;
+
 use super::engines::{self, Form};
 use super::handed_in::Student;
 use super::known::{self, Known, Label, Likeness};
 use super::{names, versions};
-use crate::catalogue::Task;
 use crate::text;
 
 /// The maximum size of an answer, in bytes.

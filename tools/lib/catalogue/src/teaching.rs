@@ -5,8 +5,9 @@
 
 use std::path::Path;
 
-use crate::catalogue::{self, Chapter, PAGES, Page, Task};
-use crate::failure::Failure;
+use toolkit::failure::Failure;
+
+use crate::{Chapter, PAGES, Page, Task};
 
 /// The text before the reading time on a page.
 const MINUTES: &str = "**Minutes:** ";
@@ -28,7 +29,7 @@ pub fn timetable(root: &Path) -> Result<String, String> {
 ///
 /// Fails if a file cannot be read. The error names the file.
 pub fn misconceptions(root: &Path, chapter: u32) -> Result<String, String> {
-    let chapters = catalogue::read(root).map_err(why)?;
+    let chapters = crate::read(root).map_err(why)?;
     let chapter = chapters.iter().find(|it| it.number == chapter);
     Ok(chapter.map_or_else(String::new, table_of_misconceptions))
 }
@@ -41,10 +42,10 @@ fn why(failure: Failure) -> String {
 }
 
 fn table_of_minutes(root: &Path) -> Result<String, Failure> {
-    let chapters = catalogue::read(root)?;
+    let chapters = crate::read(root)?;
     let mut table = "| chapter | read | exercises | together |\n|---|---:|---:|---:|\n".to_owned();
     let (mut reading, mut working) = (0, 0);
-    for Page { name, text, .. } in catalogue::pages(root)? {
+    for Page { name, text, .. } in crate::pages(root)? {
         let title = text.lines().find_map(|line| line.strip_prefix("# "));
         let read = minutes(&text).ok_or_else(|| {
             Failure::Failed(format!(

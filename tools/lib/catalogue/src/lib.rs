@@ -4,248 +4,63 @@
 //! tasks is described by a file `tasks/TASK/task.toml` in the chapter's folder. Unknown fields in
 //! this file are errors, so that a misspelt field is not silently ignored.
 
-use std::fmt;
+mod task;
+mod teaching;
+
 use std::fs;
 use std::path::{Path, PathBuf};
 
 use serde::Deserialize;
+use toolkit::failure::Failure;
+use toolkit::text;
 
-use crate::edit::Replacement;
-use crate::failure::Failure;
-use crate::text;
+pub use task::{About, Claim, Kind, Level, Replacement, Task, Wrong};
+pub use teaching::{misconceptions, timetable};
 
 /// The folder with the exercises, below the root of the repository.
-pub(crate) const FOLDER: &str = "exercises";
+pub const FOLDER: &str = "exercises";
 /// The folder with the book's pages.
-pub(crate) const PAGES: &str = "book/src";
+pub const PAGES: &str = "book/src";
 
 /// The folder of the course "Write Raft yourself", below the root of the repository.
-pub(crate) const COURSE_FOLDER: &str = "exercises/raft";
+pub const COURSE_FOLDER: &str = "exercises/raft";
 /// The name of the course on the command line, and of the one file that all its stages share.
-pub(crate) const COURSE: &str = "raft";
+pub const COURSE: &str = "raft";
 /// The chapter number of the course's stages. No chapter can have it.
 const NO_CHAPTER: u32 = u32::MAX;
 
-/// How difficult a task is.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
-#[serde(rename_all = "lowercase")]
-pub(crate) enum Level {
-    Easy,
-    Moderate,
-    Hard,
-}
-
-impl fmt::Display for Level {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.pad(match self {
-            Level::Easy => "Easy",
-            Level::Moderate => "Moderate",
-            Level::Hard => "Hard",
-        })
-    }
-}
-
-/// What the student does in a task.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
-#[serde(rename_all = "lowercase")]
-pub(crate) enum Kind {
-    Predict,
-    Write,
-    Break,
-    Extend,
-}
-
-impl fmt::Display for Kind {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.pad(match self {
-            Kind::Predict => "predict",
-            Kind::Write => "write",
-            Kind::Break => "break",
-            Kind::Extend => "extend",
-        })
-    }
-}
-
-/// A test, and a description of the claim that it checks.
-#[derive(Clone, Debug, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub(crate) struct Claim {
-    pub(crate) test: String,
-    pub(crate) says: String,
-}
-
-/// A plausible wrong answer.
-#[derive(Clone, Debug, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub(crate) struct Wrong {
-    /// Identifies the answer within its task.
-    pub(crate) name: String,
-    /// The misconception behind it.
-    pub(crate) misconception: String,
-    /// The test that fails with this answer.
-    pub(crate) fails: String,
-    /// A part of the message that the failing test must print.
-    pub(crate) answer: String,
-    /// The edit that turns the solution into this answer. Without one, the answer is the file
-    /// `wrong/NAME.rs` in the task's folder.
-    pub(crate) replace: Option<Vec<Replacement>>,
-}
-
-/// The fields of a `task.toml`.
-#[derive(Clone, Debug, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub(crate) struct About {
-    pub(crate) number: u32,
-    pub(crate) title: String,
-    pub(crate) level: Level,
-    pub(crate) kind: Kind,
-    /// How many minutes the task takes.
-    pub(crate) minutes: u32,
-    /// The anchor of the section to read first, on any of the chapter's pages.
-    pub(crate) section: String,
-    /// The task's instructions.
-    pub(crate) asks: String,
-    /// The hints, ranging from a nudge to nearly the whole solution.
-    pub(crate) hints: Vec<String>,
-    pub(crate) claims: Vec<Claim>,
-    #[serde(default)]
-    pub(crate) wrong: Vec<Wrong>,
-    /// Whether the book no longer sets the task. Its id still works, and answers are still graded.
-    #[serde(default)]
-    pub(crate) retired: bool,
-}
-
-/// A task of a chapter, or a stage of the course.
-#[derive(Clone, Debug)]
-pub(crate) struct Task {
-    /// The name of its folder, its module and its test file.
-    pub(crate) name: String,
-    /// The number of its chapter.
-    pub(crate) chapter: u32,
-    /// The folder of its chapter, relative to the repository's root.
-    pub(crate) folder: PathBuf,
-    /// The package that it belongs to.
-    pub(crate) package: String,
-    /// The page with the section to read first, relative to the repository's root.
-    pub(crate) page: PathBuf,
-    pub(crate) about: About,
-}
-
-impl Task {
-    pub(crate) fn is_stage(&self) -> bool {
-        self.chapter == NO_CHAPTER
-    }
-
-    /// The task's number, such as `01.2` or `raft.3`.
-    pub(crate) fn id(&self) -> String {
-        if self.is_stage() {
-            return format!("{COURSE}.{}", self.about.number);
-        }
-        format!("{:02}.{}", self.chapter, self.about.number)
-    }
-
-    /// An identifier that stays the same when tasks are reordered: `01.ready_loop`.
-    pub(crate) fn key(&self) -> String {
-        if self.is_stage() {
-            return self.id();
-        }
-        format!("{:02}.{}", self.chapter, self.name)
-    }
-
-    /// The student's file, relative to the repository's root.
-    pub(crate) fn file(&self) -> PathBuf {
-        self.folder.join("src").join(format!("{}.rs", self.name))
-    }
-
-    pub(crate) fn tests(&self) -> PathBuf {
-        self.folder.join("tests").join(format!("{}.rs", self.name))
-    }
-
-    /// The file that the task begins with. A stage begins with the solution to the one before.
-    pub(crate) fn starter(&self) -> PathBuf {
-        match self.about.number {
-            _ if !self.is_stage() => self.task_folder().join("starter.rs"),
-            1 => self.folder.join("starter.rs"),
-            number => stage_folder(number - 1).join("solution.rs"),
-        }
-    }
-
-    pub(crate) fn solution(&self) -> PathBuf {
-        self.task_folder().join("solution.rs")
-    }
-
-    /// The file of a wrong answer that is not an edit of the solution.
-    pub(crate) fn wrong(&self, wrong: &Wrong) -> PathBuf {
-        self.task_folder()
-            .join("wrong")
-            .join(format!("{}.rs", wrong.name))
-    }
-
-    /// The file with the typical mistakes and the harmless edits of a stage.
-    pub(crate) fn mistakes(&self) -> PathBuf {
-        let file = format!("grader/mistakes/{}.toml", self.about.number);
-        self.folder.join(file)
-    }
-
-    pub(crate) fn task_folder(&self) -> PathBuf {
-        if self.is_stage() {
-            return stage_folder(self.about.number);
-        }
-        self.folder.join("tasks").join(&self.name)
-    }
-
-    /// Returns the heading of the section to read first. `page` is the text of the task's page.
-    pub(crate) fn section<'a>(&self, page: &'a str) -> Option<&'a str> {
-        let headings = page.lines().filter_map(|line| line.strip_prefix("##"));
-        headings
-            .map(|heading| text_and_anchor(heading.trim_start_matches('#').trim()))
-            .find(|(_, anchor)| *anchor == self.about.section)
-            .map(|(words, _)| words)
-    }
-
-    /// Formats the task's heading: `01.2 · Turn the loop (Moderate, write, 20 minutes)`.
-    pub(crate) fn heading(&self) -> String {
-        let About {
-            title,
-            level,
-            kind,
-            minutes,
-            ..
-        } = &self.about;
-        format!(
-            "{} · {title} ({level}, {kind}, {minutes} minutes)",
-            self.id()
-        )
-    }
-}
-
 /// A chapter with its tasks, in order.
 #[derive(Clone, Debug)]
-pub(crate) struct Chapter {
-    pub(crate) number: u32,
+pub struct Chapter {
+    /// The number that its folder begins with.
+    pub number: u32,
     /// The heading of its page.
-    pub(crate) title: String,
-    pub(crate) page: PathBuf,
-    pub(crate) tasks: Vec<Task>,
+    pub title: String,
+    /// Its first page, relative to the repository's root.
+    pub page: PathBuf,
+    /// All its tasks, including the retired ones.
+    pub tasks: Vec<Task>,
 }
 
 impl Chapter {
     /// The tasks that are not retired.
-    pub(crate) fn current_tasks(&self) -> impl Iterator<Item = &Task> {
+    pub fn current_tasks(&self) -> impl Iterator<Item = &Task> {
         self.tasks.iter().filter(|task| !task.about.retired)
     }
 }
 
 /// One of a chapter's pages.
-pub(crate) struct Page {
-    pub(crate) chapter: u32,
+pub struct Page {
+    /// The number of its chapter.
+    pub chapter: u32,
     /// The name of its file: `NN-name.md`.
-    pub(crate) name: String,
-    pub(crate) text: String,
+    pub name: String,
+    /// Its Markdown source.
+    pub text: String,
 }
 
 /// Reads the pages of all chapters, in the order of the table of contents.
-pub(crate) fn pages(root: &Path) -> Result<Vec<Page>, Failure> {
+pub fn pages(root: &Path) -> Result<Vec<Page>, Failure> {
     let folder = root.join(PAGES);
     let failed = |error: &_| Failure::file("read the folder", &folder, error);
     let mut pages = Vec::new();
@@ -274,7 +89,7 @@ pub(crate) fn pages(root: &Path) -> Result<Vec<Page>, Failure> {
 }
 
 /// Reads all chapters that have exercises, in order.
-pub(crate) fn read(root: &Path) -> Result<Vec<Chapter>, Failure> {
+pub fn read(root: &Path) -> Result<Vec<Chapter>, Failure> {
     let folder = root.join(FOLDER);
     let pages = pages(root)?;
     let mut chapters = Vec::new();
@@ -334,25 +149,13 @@ impl Stage {
     }
 }
 
-/// The stages of the course as they were when this program was compiled.
-pub(crate) fn built_in_course() -> Vec<Task> {
-    let files = [
-        course_file!("stages/1/task.toml"),
-        course_file!("stages/2/task.toml"),
-        course_file!("stages/3/task.toml"),
-        course_file!("stages/4/task.toml"),
-        course_file!("stages/5/task.toml"),
-        course_file!("stages/6/task.toml"),
-    ];
-    let stages = files.map(|text| toml::from_str::<Stage>(text).expect("a valid task.toml"));
-    (1..)
-        .zip(stages)
-        .map(|(number, stage)| stage.into_task(number))
-        .collect()
+/// Parses the text of a stage's `task.toml`.
+pub fn stage(number: u32, text: &str) -> Result<Task, toml::de::Error> {
+    toml::from_str(text).map(|stage: Stage| stage.into_task(number))
 }
 
 /// Reads the stages of the course, in order. Their claims are left empty: the grader knows them.
-pub(crate) fn read_course(root: &Path) -> Result<Vec<Task>, Failure> {
+pub fn read_course(root: &Path) -> Result<Vec<Task>, Failure> {
     let numbers = (1..).take_while(|number| root.join(stage_folder(*number)).is_dir());
     let read = |number| {
         let stage: Stage = read_toml(&root.join(stage_folder(number)).join("task.toml"))?;
@@ -362,7 +165,7 @@ pub(crate) fn read_course(root: &Path) -> Result<Vec<Task>, Failure> {
 }
 
 /// The stages that an argument names: `raft` or `raft.3`. Returns `None` for any other argument.
-pub(crate) fn choose_stages<'a>(
+pub fn choose_stages<'a>(
     stages: &'a [Task],
     selector: &str,
 ) -> Option<Result<Vec<&'a Task>, Failure>> {
@@ -471,17 +274,14 @@ fn number_of(folder: &str) -> Option<u32> {
 }
 
 /// Reads a TOML file.
-pub(crate) fn read_toml<T: for<'de> Deserialize<'de>>(path: &Path) -> Result<T, Failure> {
+pub fn read_toml<T: for<'de> Deserialize<'de>>(path: &Path) -> Result<T, Failure> {
     let text = text::read(path)?;
     toml::from_str(&text)
         .map_err(|error| Failure::Failed(format!("{} is not valid: {error}", path.display())))
 }
 
 /// The tasks that an argument names: `01`, `1`, `01.2`, `01-2`, `01.ready_loop`.
-pub(crate) fn choose<'a>(
-    chapters: &'a [Chapter],
-    selector: &str,
-) -> Result<Vec<&'a Task>, Failure> {
+pub fn choose<'a>(chapters: &'a [Chapter], selector: &str) -> Result<Vec<&'a Task>, Failure> {
     let (number, task) = match selector.split_once(['.', '-', '/']) {
         Some((number, task)) => (number, Some(task)),
         None => (selector, None),
@@ -585,7 +385,7 @@ mod tests {
 
     #[test]
     fn a_chapter_with_several_pages_follows_the_table_of_contents() {
-        let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
+        let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../..");
         let own = pages(&root)
             .unwrap()
             .into_iter()
