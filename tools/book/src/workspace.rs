@@ -6,7 +6,6 @@
 use std::env;
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::process::Command;
 
 use anyhow::{Context, Result, bail};
 use regex::Regex;
@@ -39,12 +38,6 @@ pub(crate) fn find_root(given: Option<&Path>) -> Result<PathBuf> {
          run this inside the repository, or name the folder with --root DIR",
         start.display()
     )
-}
-
-/// Returns a command for the cargo executable that started this tool, falling back to `cargo` in
-/// `PATH`.
-pub(crate) fn cargo() -> Command {
-    Command::new(env::var_os("CARGO").unwrap_or_else(|| "cargo".into()))
 }
 
 /// The workspace, as reported by `cargo metadata`.
@@ -84,7 +77,7 @@ struct Target {
 
 impl Workspace {
     pub(crate) fn load(root: &Path) -> Result<Self> {
-        let output = cargo()
+        let output = toolkit::process::cargo()
             .args(["metadata", "--no-deps", "--offline", "--format-version=1"])
             .current_dir(root)
             .output()

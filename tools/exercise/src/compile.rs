@@ -1,6 +1,5 @@
 //! Compiles test programs with cargo and reads its JSON messages.
 
-use std::env;
 use std::io::{self, IsTerminal};
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -10,7 +9,7 @@ use catalogue::Task;
 use serde::Deserialize;
 
 use crate::failure::Failure;
-use crate::process::Patience;
+use crate::process::{self, Patience};
 use crate::timed::{self, UNBOUNDED};
 
 /// A notice for the student, and the delay before it is printed.
@@ -146,7 +145,7 @@ pub(crate) fn attempt(
 
 /// A `cargo build` that selects no targets yet.
 pub(crate) fn cargo(place: Place<'_>, reader: Reader) -> Command {
-    let mut command = Command::new(env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
+    let mut command = process::cargo();
     command.current_dir(place.root);
     command.args(["build", "--quiet", "--keep-going"]);
     let format = if reader == Reader::Here && io::stdout().is_terminal() {

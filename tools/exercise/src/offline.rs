@@ -5,7 +5,6 @@
 //! machine's cargo settings.
 
 use std::collections::BTreeSet;
-use std::env;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -151,7 +150,7 @@ fn prove(folder: &Path) -> Result<(), Failure> {
 }
 
 fn cargo(folder: &Path) -> Command {
-    let mut command = Command::new(env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
+    let mut command = process::cargo();
     command.current_dir(folder);
     command
 }

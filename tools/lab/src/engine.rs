@@ -7,7 +7,6 @@ use std::env;
 use std::fs::{self, File};
 use std::io::{self, IsTerminal as _};
 use std::path::{Path, PathBuf};
-use std::process::Command;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
@@ -237,7 +236,7 @@ impl Workshop {
 
     /// The simulator without any change: the one that `cargo sim` or `cargo sim-node` runs.
     pub(crate) fn unbroken(&self, subject: Subject) -> Result<Simulator, Failure> {
-        let mut command = cargo();
+        let mut command = process::cargo();
         command.current_dir(&self.root);
         command.args(["build", "--quiet", "--release"]);
         command.args(subject.target());
@@ -268,7 +267,7 @@ impl Workshop {
 
     /// Runs cargo in the copy.
     fn cargo(&self, words: &[&str]) -> Result<Ended, Failure> {
-        let mut command = cargo();
+        let mut command = process::cargo();
         // Run in the root, so that the repository's `.cargo/config.toml` applies to the copy too.
         command.current_dir(&self.root);
         command.args([words[0], "--quiet"]);
@@ -333,10 +332,6 @@ pub(crate) fn sources(root: &Path) -> Result<Files, Failure> {
         }
     }
     Ok(files)
-}
-
-fn cargo() -> Command {
-    Command::new(env::var_os("CARGO").unwrap_or_else(|| "cargo".into()))
 }
 
 /// The repository's target folder.

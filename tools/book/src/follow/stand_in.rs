@@ -19,7 +19,7 @@ use walkdir::WalkDir;
 
 use super::shell;
 use crate::output::describes_this_tool;
-use crate::workspace::{self, Workspace};
+use crate::workspace::Workspace;
 
 /// Makes the output the same on every machine, and keeps `pkill` to the reader's own terminals.
 const STARTUP: &str = r#"
@@ -146,7 +146,7 @@ impl StandIn {
     /// Gives the reader what `cargo build -p raft-kv` would. The command runs in the real
     /// repository and with `same-features`, so it reuses what the tests and the other checks compile.
     pub(super) fn build_raft_kv(&self) -> Result<()> {
-        let status = workspace::cargo()
+        let status = toolkit::process::cargo()
             .args(["build", "-p", "raft-kv", "-p", "same-features"])
             .env_clear()
             .envs(env::vars_os().filter(|(name, _)| !describes_this_tool(&name.to_string_lossy())))

@@ -14,10 +14,11 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use regex::Regex;
+use toolkit::process;
 
 use super::command::CargoCommand;
 use crate::finding::Problem;
-use crate::workspace::{self, Workspace};
+use crate::workspace::Workspace;
 
 /// The maximum size of the output. No page shows more than this.
 const MAX_BYTES: u64 = 1 << 20;
@@ -95,7 +96,7 @@ impl<'a> Runner<'a> {
     }
 
     fn cargo(&self, arguments: &[String]) -> Command {
-        let mut command = workspace::cargo();
+        let mut command = process::cargo();
         command
             .args(arguments)
             .current_dir(&self.workspace.root)

@@ -103,7 +103,7 @@ struct Target {
 }
 
 fn cargo_build(root: &Path, options: &[&str]) -> Result<Vec<Artifact>, Failure> {
-    let mut cargo = Command::new(env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
+    let mut cargo = process::cargo();
     cargo.args(["build", "--quiet", "--package=course-grader"]);
     cargo.arg("--message-format=json-render-diagnostics");
     let patience = Patience {

@@ -5,6 +5,7 @@
 //! only this program, not the child's group. Call [`stop_on_interrupt`] first, so that Ctrl-C also
 //! stops the child.
 
+use std::env;
 use std::io::{self, Read, Write as _};
 use std::process::{Child, Command, ExitStatus, Stdio};
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -47,6 +48,11 @@ fn stopped() -> Result<(), Failure> {
         return Err(Failure::Stopped);
     }
     Ok(())
+}
+
+/// A command for the cargo that started this program, or else for the one on the `PATH`.
+pub fn cargo() -> Command {
+    Command::new(env::var_os("CARGO").unwrap_or_else(|| "cargo".into()))
 }
 
 /// The result of running a program.
