@@ -5,6 +5,7 @@
 
 use std::fmt::Write as _;
 
+use diagram::frame::escape;
 use playground::{Board, Flaw, Game};
 use serde::{Deserialize, Serialize};
 use sim::NodeView;
@@ -212,13 +213,4 @@ fn entries(node: &NodeView, hides: &[Part]) -> String {
         return "nothing yet".to_owned();
     }
     entries.join(", ")
-}
-
-/// Escapes text for an element or an attribute. An empty line would end the HTML block.
-fn escape(text: &str) -> String {
-    text.replace('&', "&amp;")
-        .replace('<', "&lt;")
-        .replace('>', "&gt;")
-        .replace('"', "&quot;")
-        .replace('\n', " ")
 }

@@ -7,6 +7,8 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
+pub(super) use diagram::frame::escape_content as escape;
+
 use super::anchor;
 use crate::finding::Problem;
 use crate::page::{self, Fence};
@@ -237,12 +239,6 @@ pub(crate) fn fence_longer_than_any_in(lines: &[String]) -> String {
 fn with_slashes(path: &Path) -> String {
     let parts: Vec<_> = path.iter().map(|part| part.to_string_lossy()).collect();
     parts.join("/")
-}
-
-pub(crate) fn escape(text: &str) -> String {
-    text.replace('&', "&amp;")
-        .replace('<', "&lt;")
-        .replace('>', "&gt;")
 }
 
 #[cfg(test)]

@@ -187,17 +187,7 @@ fn look_of(cell: &Cell) -> Look {
 
 /// Breaks text into lines of this width. A longer word gets its own line.
 fn wrap(text: &str, width: f64, size: f64) -> Vec<String> {
-    let mut lines: Vec<String> = Vec::new();
-    for word in text.split_whitespace() {
-        match lines.last_mut() {
-            Some(line) if width_of(&format!("{line} {word}"), size) <= width => {
-                line.push(' ');
-                line.push_str(word);
-            }
-            _ => lines.push(word.to_string()),
-        }
-    }
-    lines
+    toolkit::words::break_lines(text, |line| width_of(line, size) <= width)
 }
 
 #[cfg(test)]

@@ -2,17 +2,8 @@
 
 /// Escapes text for use between tags and between double quotes.
 pub(super) fn escape(text: &str) -> String {
-    let mut escaped = String::with_capacity(text.len());
-    for letter in text.chars() {
-        match letter {
-            '&' => escaped.push_str("&amp;"),
-            '<' => escaped.push_str("&lt;"),
-            '>' => escaped.push_str("&gt;"),
-            '"' => escaped.push_str("&quot;"),
-            // XML cannot represent most control characters.
-            control if control.is_control() && !"\t\n\r".contains(control) => {}
-            other => escaped.push(other),
-        }
-    }
+    let mut escaped = diagram::frame::escape_content(text).replace('"', "&quot;");
+    // XML cannot represent most control characters.
+    escaped.retain(|letter| !letter.is_control() || "\t\n\r".contains(letter));
     escaped
 }

@@ -52,13 +52,18 @@ impl Frame<'_> {
     }
 }
 
-/// Escapes text for SVG and HTML, including attributes, and puts it on one line.
-pub fn escape(text: &str) -> String {
+/// Escapes text for use between the tags of SVG and HTML.
+pub fn escape_content(text: &str) -> String {
     text.replace('&', "&amp;")
         .replace('<', "&lt;")
         .replace('>', "&gt;")
+}
+
+/// Escapes text for SVG and HTML, including attributes, and puts it on one line.
+pub fn escape(text: &str) -> String {
+    // In Markdown, an empty line would end the block.
+    escape_content(text)
         .replace('"', "&quot;")
-        // In Markdown, an empty line would end the block.
         .replace('\n', " ")
 }
 

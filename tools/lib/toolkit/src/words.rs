@@ -41,22 +41,26 @@ pub fn indented(text: &str, indent: usize) -> String {
 /// Wraps a line. Continuation lines keep the original indentation, which matters for lists and
 /// code.
 fn wrap(line: &str, width: usize) -> Vec<String> {
-    if line.width() <= width {
+    if line.width() <= width || line.trim().is_empty() {
         return vec![line.to_owned()];
     }
-    let inner = " ".repeat(line.len() - line.trim_start().len());
-    let mut lines = Vec::new();
-    let mut current = inner.clone();
-    for word in line.split_whitespace() {
-        let is_first = current.len() == inner.len();
-        if !is_first && current.width() + 1 + word.width() > width {
-            lines.push(std::mem::replace(&mut current, inner.clone()));
-        } else if !is_first {
-            current.push(' ');
+    let indent = " ".repeat(line.len() - line.trim_start().len());
+    let lines = break_lines(line, |it| indent.len() + it.width() <= width);
+    lines.iter().map(|it| format!("{indent}{it}")).collect()
+}
+
+/// Breaks text at spaces into the longest lines that fit. A longer word gets its own line.
+pub fn break_lines(text: &str, fits: impl Fn(&str) -> bool) -> Vec<String> {
+    let mut lines: Vec<String> = Vec::new();
+    for word in text.split_whitespace() {
+        match lines.last_mut() {
+            Some(line) if fits(&format!("{line} {word}")) => {
+                line.push(' ');
+                line.push_str(word);
+            }
+            _ => lines.push(word.to_string()),
         }
-        current.push_str(word);
     }
-    lines.push(current);
     lines
 }
 
