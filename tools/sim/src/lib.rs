@@ -58,6 +58,7 @@ pub use plan::{
     Action, CLIENTS, Event, FOREVER, Harm, KEYS, LATENCY, Lean, MOST_NODES, Mishap, Moment,
     NodeSettings, Plan, Settings, Step, TICK, Target, Way, Weather, WriteFate, standard_node,
 };
+pub use random::split_mix;
 pub use run::{Outcome, RunOptions, run};
 pub use shrink::{Shrunk, shrink};
 pub use story::trace;

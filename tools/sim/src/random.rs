@@ -70,6 +70,13 @@ pub(crate) fn mix(mut z: u64) -> u64 {
     z ^ (z >> 31)
 }
 
+/// Advances the state of a `SplitMix64` generator, and returns its next number.
+pub fn split_mix(state: &mut u64) -> u64 {
+    let number = mix(*state);
+    *state = state.wrapping_add(0x9e37_79b9_7f4a_7c15);
+    number
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -11,7 +11,7 @@ use super::telling::{Known, Sentence, explain_loss};
 use super::{Verdict, World, machine};
 use crate::check::{Property, Violation, place};
 use crate::plan::{Mishap, Moment};
-use crate::random::mix;
+use crate::random::split_mix;
 
 /// Limits the list of explanations that the viewer has not taken yet. When the list grows beyond
 /// twice this length, the oldest `MOST_TOLD` explanations are dropped.
@@ -86,18 +86,12 @@ impl Timer {
             ..Timer::default()
         };
         timer.draw();
-        timer.number();
+        split_mix(&mut timer.random);
         timer
     }
 
-    fn number(&mut self) -> u64 {
-        let number = mix(self.random);
-        self.random = self.random.wrapping_add(0x9e37_79b9_7f4a_7c15);
-        number
-    }
-
     fn draw(&mut self) {
-        let more = ((self.number() >> 32) * u64::from(self.spread)) >> 32;
+        let more = ((split_mix(&mut self.random) >> 32) * u64::from(self.spread)) >> 32;
         self.timeout = self.base + u32::try_from(more).unwrap_or(0);
     }
 
