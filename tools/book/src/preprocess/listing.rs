@@ -71,7 +71,7 @@ impl Listing {
     }
 
     /// The file's path in the reader's crate, if it is part of that.
-    pub(crate) fn readers_name(&self) -> Option<&str> {
+    fn readers_name(&self) -> Option<&str> {
         if self.shown.starts_with(start::MANIFESTS) {
             return Some("Cargo.toml");
         }
@@ -143,7 +143,7 @@ pub(crate) fn read(
     })
 }
 
-pub(super) fn check_rust(listing: &Listing, workspace: &Workspace) -> Result<(), Problem> {
+fn check_rust(listing: &Listing, workspace: &Workspace) -> Result<(), Problem> {
     let shown = &listing.shown;
     if listing.file.extension().is_none_or(|it| it != "rs") {
         return Err(Problem::new(

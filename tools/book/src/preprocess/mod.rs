@@ -2,7 +2,7 @@
 //! the page.
 //!
 //! This module finds the directives. Each kind has its own module: [`listing`] for listings,
-//! [`difference`] for diffs, [`storage_case`] for the pictures of chapter 03, [`plot`] and
+//! [`figure`] for drawings, [`storage_case`] for the pictures of chapter 03, [`curves`] and
 //! [`table`] for measurements, [`sequence`] for traces, [`playground`] for live clusters, [`lab`]
 //! for labs, and [`teaching`] for the tables for teachers. [`step`] is for the blocks that the
 //! reader acts on, and [`program`] shows the reader's whole crate. [`languages`] adds Python and Go
@@ -10,13 +10,12 @@
 //! and an arm in [`Page::expand_directive`].
 
 mod anchor;
-mod difference;
+mod curves;
 mod figure;
 mod lab;
 mod languages;
 mod listing;
 mod playground;
-mod plot;
 mod program;
 mod sequence;
 mod step;
@@ -177,15 +176,13 @@ impl Page<'_> {
         let expanded = match directive.name.as_str() {
             "title" => Ok(None),
             "include" => listing::read(argument, self.folder(), self.workspace).map(|_| None),
-            "difference" => difference::expand(argument, self.folder(), self.workspace).map(Some),
             "figure" => figure::expand(argument, self.workspace).map(Some),
             "program" => program::expand(argument, self.folder()).map(Some),
             "storage-case" => storage_case::expand(argument).map(Some),
             "lab" => lab::expand(argument, self.folder(), self.workspace).map(Some),
             "languages" => languages::switch(self.workspace).map(Some),
             "types" => languages::types(argument, self.workspace).map(Some),
-            "plot" => plot::expand(argument, self.folder(), self.workspace).map(Some),
-            "curves" => plot::curves::expand(argument, self.folder(), self.workspace).map(Some),
+            "curves" => curves::expand(argument, self.folder(), self.workspace).map(Some),
             "table" => table::expand(argument, self.folder(), self.workspace).map(Some),
             "diagram" => {
                 let mut figure = sequence::expand(argument, self.folder(), self.workspace);

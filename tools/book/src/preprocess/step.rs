@@ -6,7 +6,7 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use super::{difference, listing};
+use super::listing;
 use crate::finding::Problem;
 use crate::page::Fence;
 use crate::reader::instruction::{self, Action, Folder, Instruction, Run};
@@ -16,6 +16,8 @@ use crate::workspace::Workspace;
 
 /// Names the item after which `append=` adds its code. A hyphen stands for a space.
 const AFTER: &str = "after=";
+/// A longer diff is hard to read.
+const MAX_DIFF_LINES: usize = 60;
 
 pub(super) fn is_step(fence: &Fence) -> bool {
     fence.is_terminal()
@@ -123,7 +125,7 @@ fn change_of(fence: &Fence, lines: &[String]) -> Result<Instruction, Problem> {
     let mut limit = listing::MAX_LINES;
     if action.takes_diff() {
         Patch::parse(&lines.join("\n"))?.require_headings()?;
-        limit = difference::MAX_LINES;
+        limit = MAX_DIFF_LINES;
     }
     if lines.len() > limit {
         return Err(Problem::new(

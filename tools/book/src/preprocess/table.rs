@@ -1,14 +1,12 @@
 //! `{{#table FILE}}` shows measurements as a table, followed by a note on how they were measured.
 //!
-//! The format is that of [`plot`](super::plot), without the lines that only a plot needs. A file
-//! consists of a `# note: …` line, a `# command: …` line, a line with the column names, and the
-//! rows. Cells can contain text. In the rendered table, columns of numbers are right-aligned, and
-//! spaces separate groups of three digits.
+//! A file consists of a `# note: …` line, a `# command: …` line, a line with the column names, and
+//! rows of comma-separated cells. Cells can contain text. In the rendered table, columns of numbers
+//! are right-aligned, and spaces separate groups of three digits.
 
 use std::path::Path;
 
 use super::listing::{self, escape};
-use super::plot::{in_groups, table_row};
 use crate::finding::Problem;
 use crate::workspace::Workspace;
 
@@ -92,6 +90,28 @@ fn grouped(whole: &str) -> String {
     whole.parse().map_or_else(|_| whole.to_owned(), in_groups)
 }
 
+/// Formats 12345 as 12 345, with non-breaking spaces.
+pub(super) fn in_groups(number: f64) -> String {
+    let text = number.to_string();
+    let (whole, rest) = match text.split_once('.') {
+        Some((whole, rest)) => (whole, format!(".{rest}")),
+        None => (text.as_str(), String::new()),
+    };
+    let mut grouped = String::new();
+    for (place, digit) in whole.chars().enumerate() {
+        if place > 0 && (whole.len() - place) % 3 == 0 {
+            grouped.push('\u{202f}');
+        }
+        grouped.push(digit);
+    }
+    grouped + &rest
+}
+
+/// Formats a row of a Markdown table.
+fn table_row(cells: &[String]) -> String {
+    format!("| {} |\n", cells.join(" | "))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -132,6 +152,18 @@ mod tests {
             let (at, fault) = table(&text).unwrap_err();
             assert_eq!(at, line, "{fault}");
             assert!(fault.contains(what), "{fault}");
+        }
+    }
+
+    #[test]
+    fn long_numbers_are_grouped() {
+        for (number, text) in [
+            (1.0, "1"),
+            (999.0, "999"),
+            (1000.0, "1\u{202f}000"),
+            (1_234_567.5, "1\u{202f}234\u{202f}567.5"),
+        ] {
+            assert_eq!(in_groups(number), text);
         }
     }
 }

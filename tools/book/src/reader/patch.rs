@@ -7,7 +7,7 @@ use super::outline;
 use crate::finding::Problem;
 
 /// Stands for unchanged lines that are not shown.
-pub(crate) const GAP: &str = " […]";
+const GAP: &str = " […]";
 
 /// Begins a hunk, and is followed by the names of the items in which the reader finds its place.
 const HEADING: &str = "@@ ";

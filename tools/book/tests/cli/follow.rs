@@ -54,7 +54,11 @@ const BLOCKS: [&str; 8] = [
 
 const SECOND_PAGE: &str = "# Second
 
-{{#difference ../../chapters/01-first/src/main.rs:print ../../chapters/02-second/src/main.rs:print}}
+```diff,edit=src/main.rs
+@@ fn main
+-    println!(\"the sum is {}\", sum::of(engine::ONE, 2));
++    println!(\"the sum is {}\", sum::of(engine::ONE, 7));
+```
 
 ```console,terminal=2
 $ cargo run

@@ -223,37 +223,3 @@ fn a_warning_of_mdbook_fails_the_build_and_the_check() {
         );
     }
 }
-
-#[test]
-fn a_difference_shows_removed_and_added_lines_with_both_file_names() {
-    let book = Book::with_page(
-        "# Page\n\n{{#difference ../../chapters/01/src/node.rs:inner \
-         ../../chapters/01/src/node.rs:indented}}\n\nAfter it.\n",
-    );
-    book.run(&["build"]).assert_success();
-    let html = book.read("target/book/page.html");
-    let shown = "<figcaption>What changed from chapters/01/src/node.rs (−) to \
-                 chapters/01/src/node.rs (+)</figcaption>\n\
-                 <pre><code class=\"language-diff\">+#[derive(Debug)]\n #[allow(dead_code)]\n";
-    assert!(html.contains(shown), "{html}");
-    assert!(html.contains("<p>After it.</p>"), "{html}");
-}
-
-#[test]
-fn an_empty_difference_is_reported() {
-    let inner = "../../chapters/01/src/node.rs:inner";
-    let book = Book::with_page(&format!("# Page\n\n{{{{#difference {inner} {inner}}}}}\n"));
-    book.check().finds(
-        "book/src/page.md:3",
-        "chapters/01/src/node.rs and chapters/01/src/node.rs do not differ",
-    );
-}
-
-#[test]
-fn a_difference_with_a_single_argument_is_reported() {
-    let book = Book::with_page("# Page\n\n{{#difference ../../chapters/01/src/node.rs:inner}}\n");
-    book.check().finds(
-        "book/src/page.md:3",
-        "`../../chapters/01/src/node.rs:inner` does not name two listings",
-    );
-}

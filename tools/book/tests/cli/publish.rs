@@ -220,10 +220,10 @@ fn the_epub_has_the_pages_in_their_order_with_links_among_them() {
 
 #[test]
 fn figures_and_images_are_in_the_epub() {
-    let book = Book::with_page("# Page\n\n{{#plot ../data/speed.csv}}\n\n![a ring](ring.svg)\n");
+    let book = Book::with_page("# Page\n\n{{#curves ../data/speed.csv}}\n\n![a ring](ring.svg)\n");
     book.write(
         "book/data/speed.csv",
-        "# title: Speed\n# x: clients\n# y: answers a second\n# note: Measured once.\n\
+        "# title: Speed\n# note: Measured once.\n\
          # command: cargo run -p ch01-program\nclients,slow\n1,100\n2,150\n",
     );
     book.write(

@@ -12,10 +12,13 @@
 //!
 //! The optional periods are shaded and labelled.
 
+mod drawing;
+
 use std::path::Path;
 
-use super::drawing::{Drawing, WIDTH};
-use super::{figure, in_groups, listing};
+use self::drawing::{Drawing, WIDTH};
+use super::listing::{self, escape};
+use super::table::in_groups;
 use crate::finding::Problem;
 use crate::workspace::Workspace;
 
@@ -62,6 +65,16 @@ fn render(lines: &[String]) -> Result<String, String> {
     let ranges: Vec<_> = series.iter().map(|column| column.in_words(time)).collect();
     let svg = draw(time, series, &periods).to_svg(setting("title")?, &ranges.join(" "));
     Ok(figure(&svg, setting("note")?, setting("command")?))
+}
+
+/// Returns a picture with a caption that says how the data was measured.
+fn figure(svg: &str, note: &str, command: &str) -> String {
+    let (note, command) = (escape(note), escape(command));
+    // The blank line at the end closes the HTML block, so what follows is parsed as Markdown.
+    format!(
+        "<figure class=\"diagram\">\n{svg}<figcaption>{note} To measure again: \
+         <code>{command}</code></figcaption>\n</figure>\n\n"
+    )
 }
 
 struct Column<'f> {
