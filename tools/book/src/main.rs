@@ -27,8 +27,9 @@ mod workspace;
 use std::process::ExitCode;
 use std::rc::Rc;
 
-use anyhow::{Context, Result};
+use anyhow::Result;
 use clap::Parser;
+use toolkit::process;
 
 use cli::{Cli, Command};
 use site::Audience;
@@ -37,8 +38,7 @@ use workspace::Workspace;
 fn main() -> ExitCode {
     // If the arguments are invalid, the program exits here with code 2.
     match run(Cli::parse()) {
-        #[cfg(unix)]
-        _ if follow::was_interrupted() => ExitCode::from(130),
+        _ if process::was_interrupted() => ExitCode::from(130),
         Ok(true) => ExitCode::SUCCESS,
         Ok(false) => ExitCode::FAILURE,
         Err(error) => {
@@ -62,11 +62,11 @@ fn run(cli: Cli) -> Result<bool> {
         Command::Serve(options) => serve::run(&root, &options).map(|()| true),
         Command::Build => build(&workspace),
         Command::Check(options) => {
-            output::stop_on_interrupt().context("cannot handle Ctrl-C")?;
+            process::exit_on_interrupt()?;
             check::run(&workspace, &options)
         }
         Command::Update(options) => {
-            output::stop_on_interrupt().context("cannot handle Ctrl-C")?;
+            process::exit_on_interrupt()?;
             output::update(&workspace, &options)
         }
         #[cfg(unix)]

@@ -7,8 +7,8 @@ use std::io;
 use std::thread;
 use std::time::{Duration, Instant};
 
+use super::screen;
 use super::shell::Shell;
-use super::{interrupt, screen};
 use crate::finding::Problem;
 use crate::output::compare;
 use crate::reader::transcript::Input;
@@ -215,7 +215,7 @@ fn wait(
     let mut started = Instant::now();
     let mut polled = started;
     loop {
-        if interrupt::happened() {
+        if toolkit::process::was_interrupted() {
             return Err(Problem::new("interrupted", "run the command again"));
         }
         if condition(shell) {

@@ -8,7 +8,6 @@
 mod editor;
 mod exchange;
 mod finished;
-mod interrupt;
 mod processes;
 mod rendered;
 mod screen;
@@ -22,7 +21,7 @@ use std::path::PathBuf;
 use std::rc::Rc;
 use std::time::{Duration, Instant};
 
-use anyhow::{Context, Result, bail, ensure};
+use anyhow::{Result, bail, ensure};
 use start::Chapter;
 
 use crate::cli::FollowOptions;
@@ -63,7 +62,8 @@ pub(crate) fn run(workspace: &Rc<Workspace>, options: &FollowOptions) -> Result<
     let chapters: Vec<_> = selected.map(|it| Chapter::of_name(it)).collect();
 
     let stand_in = StandIn::new(workspace)?;
-    interrupt::watch().context("cannot handle Ctrl-C")?;
+    // Every wait checks for Ctrl-C, so the destructors get to stop the reader's programs.
+    toolkit::process::stop_on_interrupt()?;
     let (pages, findings) = rendered::read(workspace, &stand_in.site(), &chapters)?;
     let mut reader = Reader {
         workspace,
@@ -77,7 +77,7 @@ pub(crate) fn run(workspace: &Rc<Workspace>, options: &FollowOptions) -> Result<
     };
     for pages in pages.chunk_by(|a, b| a.chapter == b.chapter) {
         reader.follow_chapter(pages)?;
-        if interrupt::happened() {
+        if toolkit::process::was_interrupted() {
             return Ok(false);
         }
     }
@@ -96,11 +96,6 @@ pub(crate) fn run(workspace: &Rc<Workspace>, options: &FollowOptions) -> Result<
         eprintln!("{} found in {followed}.", counted(problems, "problem"));
     }
     Ok(problems == 0)
-}
-
-/// Whether the run was stopped by Ctrl-C.
-pub(crate) fn was_interrupted() -> bool {
-    interrupt::happened()
 }
 
 fn selects(options: &FollowOptions, page: &str) -> bool {

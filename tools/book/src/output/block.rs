@@ -5,13 +5,8 @@ use crate::page::Fence;
 
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct OutputBlock {
-    /// Whether standard error is shown too, merged with standard output.
-    pub(crate) stderr: bool,
     /// The expected exit code of each command.
     pub(crate) exit: i32,
-    /// The value of `session=PACKAGE`. PACKAGE has an example program named `session`, which runs
-    /// the commands.
-    pub(crate) session: Option<String>,
     pub(crate) steps: Vec<Step>,
 }
 
@@ -39,9 +34,7 @@ impl OutputBlock {
     pub(crate) fn parse(fence: &Fence) -> Result<Self, Fault> {
         let at = |line, problem| Fault { line, problem };
         let mut block = Self {
-            stderr: false,
             exit: 0,
-            session: None,
             steps: Vec::new(),
         };
         for attribute in fence.attributes() {
@@ -78,22 +71,13 @@ impl OutputBlock {
     }
 
     fn set(&mut self, attribute: &str) -> Result<(), Problem> {
-        if attribute == "stderr" {
-            self.stderr = true;
-            return Ok(());
-        }
-        if let Some(package) = attribute.strip_prefix("session=") {
-            self.session = Some(package.to_string());
-            return Ok(());
-        }
         let code = attribute
             .strip_prefix("exit=")
             .and_then(|it| it.parse().ok());
         self.exit = code.ok_or_else(|| {
             Problem::new(
                 format!("unknown attribute `{attribute}` of a console block"),
-                "the attributes are `stderr`, `exit=CODE` and `session=PACKAGE`, as in \
-                 ```console,stderr,exit=2",
+                "the only attribute is `exit=CODE`, as in ```console,exit=2",
             )
         })?;
         Ok(())
@@ -124,11 +108,10 @@ mod tests {
     #[test]
     fn a_block_holds_several_commands_each_with_its_output() {
         let block = block(
-            "console,stderr,exit=2",
+            "console,exit=2",
             "$ cargo run -p a\none\n\ntwo\n\n$ cargo run -p b\n",
         )
         .unwrap();
-        assert!(block.stderr);
         assert_eq!(block.exit, 2);
         assert_eq!(block.steps[0].expected, ["one", "", "two"]);
         assert_eq!(block.steps[0].blank_after, 1);

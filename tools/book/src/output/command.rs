@@ -85,25 +85,6 @@ impl CargoCommand {
         Ok(command)
     }
 
-    /// Returns the command that runs an example of a package with these arguments.
-    pub(crate) fn example(
-        package: &str,
-        example: &str,
-        arguments: Vec<String>,
-        workspace: &Workspace,
-    ) -> Result<Self, Problem> {
-        let command = Self {
-            kind: Kind::Run,
-            package: package.to_string(),
-            options: vec!["--example".to_string(), example.to_string()],
-            quiet: true,
-            filter: None,
-            arguments,
-        };
-        command.check_package(package, workspace)?;
-        Ok(command)
-    }
-
     fn add(&mut self, word: &str, rest: &mut impl Iterator<Item = String>) -> Result<(), Problem> {
         let (name, value) = match word.split_once('=') {
             Some((name, value)) => (name, Some(value.to_string())),
@@ -151,10 +132,6 @@ impl CargoCommand {
             ));
         }
         Ok(())
-    }
-
-    pub(crate) fn is_test(&self) -> bool {
-        self.kind == Kind::Test
     }
 
     /// Returns the cargo arguments that compile the program without running it. Compilation is a

@@ -2,14 +2,13 @@
 //! command and compares its output with the page.
 //!
 //! [`block`] parses a block, [`command`] defines which commands are allowed, [`run`]
-//! runs them, and [`compare`] compares the output. [`session`] is for commands that need
-//! a running cluster. [`trace`] checks the traces from which the pages' diagrams are drawn.
+//! runs them, and [`compare`] compares the output. [`trace`] checks the traces from which
+//! the pages' diagrams are drawn.
 
 mod block;
 mod command;
 pub(crate) mod compare;
 mod run;
-mod session;
 mod trace;
 mod update;
 
@@ -28,9 +27,7 @@ use crate::workspace::Workspace;
 use block::{OutputBlock, Step};
 use command::CargoCommand;
 use run::{Ending, Printed, Runner};
-use session::Sessions;
 
-pub(crate) use run::stop_on_interrupt;
 #[cfg(unix)]
 pub(crate) use run::{clean, describes_this_tool};
 pub(crate) use update::update;
@@ -52,7 +49,6 @@ pub(crate) fn check(workspace: &Workspace, options: &RunOptions) -> Result<Outpu
     let mut check = OutputCheck::default();
     let pages = read_pages(workspace, &options.pages)?;
     for page in &pages {
-        let sessions = Sessions::of(&page.text);
         for fence in page::fences(&page.text) {
             if !is_output_block(&fence) {
                 continue;
@@ -68,7 +64,7 @@ pub(crate) fn check(workspace: &Workspace, options: &RunOptions) -> Result<Outpu
                 }
             };
             for step in &block.steps {
-                if let Err(problem) = check_step(workspace, &mut runner, &sessions, &block, step) {
+                if let Err(problem) = check_step(workspace, &mut runner, &block, step) {
                     check.findings.push(problem.at(&page.shown, step.line));
                 }
             }
@@ -119,17 +115,16 @@ fn read_pages(workspace: &Workspace, filters: &[String]) -> Result<Vec<SourcePag
 fn check_step(
     workspace: &Workspace,
     runner: &mut Runner,
-    sessions: &Sessions,
     block: &OutputBlock,
     step: &Step,
 ) -> Result<(), Problem> {
-    if step.expected.is_empty() && block.session.is_none() {
+    if step.expected.is_empty() {
         return Err(Problem::new(
             format!("`$ {}` is shown without its output", step.command),
             "add it with `cargo book update`, or use a sh block for a command without output",
         ));
     }
-    let printed = print(workspace, runner, sessions, block, step)?;
+    let printed = print(workspace, runner, block, step)?;
     let alignment = compare::align(&step.expected, &printed);
     if alignment.matches() {
         return Ok(());
@@ -150,21 +145,11 @@ fn check_step(
 fn print(
     workspace: &Workspace,
     runner: &mut Runner,
-    sessions: &Sessions,
     block: &OutputBlock,
     step: &Step,
 ) -> Result<Vec<String>, Problem> {
-    if let Some(package) = &block.session {
-        return sessions.print(package, step, workspace, runner);
-    }
     let command = CargoCommand::parse(&step.command, workspace)?;
-    if block.stderr && command.is_test() {
-        return Err(Problem::new(
-            "`console,stderr` works only with `cargo run`: `cargo test` adds cargo's own messages",
-            "remove `stderr`",
-        ));
-    }
-    let Printed { lines, ending, log } = runner.run(&command, block.stderr)?;
+    let Printed { lines, ending, log } = runner.run(&command)?;
     match ending {
         Ending::Exit(code) if code == block.exit => Ok(lines),
         ending => Err(Problem::new(

@@ -6,25 +6,20 @@
 
 use std::collections::HashMap;
 use std::fmt;
-use std::io::{self, Read};
-use std::process::{Child, Command, ExitStatus, Stdio};
-use std::sync::mpsc::{self, RecvTimeoutError};
-use std::sync::{LazyLock, Mutex, PoisonError};
-use std::thread;
-use std::time::{Duration, Instant};
+use std::process::{Command, Stdio};
+use std::sync::LazyLock;
+use std::time::Duration;
 
 use regex::Regex;
-use toolkit::process;
+use toolkit::failure::Failure;
+use toolkit::process::{self, Patience};
 
 use super::command::CargoCommand;
 use crate::finding::Problem;
 use crate::workspace::Workspace;
 
 /// The maximum size of the output. No page shows more than this.
-const MAX_BYTES: u64 = 1 << 20;
-/// How often to check whether a program has exited. Waiting for the end of the output is not
-/// enough: a program can keep running after it has closed its output.
-const POLL: Duration = Duration::from_millis(10);
+const MAX_BYTES: usize = 1 << 20;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Ending {
@@ -47,7 +42,7 @@ impl fmt::Display for Ending {
 pub(crate) struct Printed {
     pub(crate) lines: Vec<String>,
     pub(crate) ending: Ending,
-    /// Standard error, if it is not merged into `lines`.
+    /// Standard error.
     pub(crate) log: String,
 }
 
@@ -55,7 +50,7 @@ pub(crate) struct Printed {
 pub(crate) struct Runner<'a> {
     workspace: &'a Workspace,
     time_limit: Duration,
-    done: HashMap<(CargoCommand, bool), Result<Printed, Problem>>,
+    done: HashMap<CargoCommand, Result<Printed, Problem>>,
 }
 
 impl<'a> Runner<'a> {
@@ -67,17 +62,16 @@ impl<'a> Runner<'a> {
         }
     }
 
-    pub(crate) fn run(&mut self, command: &CargoCommand, stderr: bool) -> Result<Printed, Problem> {
-        let key = (command.clone(), stderr);
-        if let Some(result) = self.done.get(&key) {
+    pub(crate) fn run(&mut self, command: &CargoCommand) -> Result<Printed, Problem> {
+        if let Some(result) = self.done.get(command) {
             return result.clone();
         }
-        let result = self.build_and_run(command, stderr);
-        self.done.insert(key, result.clone());
+        let result = self.build_and_run(command);
+        self.done.insert(command.clone(), result.clone());
         result
     }
 
-    fn build_and_run(&self, command: &CargoCommand, stderr: bool) -> Result<Printed, Problem> {
+    fn build_and_run(&self, command: &CargoCommand) -> Result<Printed, Problem> {
         let arguments = command.run_arguments();
         eprintln!(
             "running cargo {}",
@@ -92,7 +86,7 @@ impl<'a> Runner<'a> {
                 "fix the program",
             ));
         }
-        self.run_to_end(self.cargo(&arguments), stderr)
+        self.run_to_end(self.cargo(&arguments))
     }
 
     fn cargo(&self, arguments: &[String]) -> Command {
@@ -116,156 +110,34 @@ impl<'a> Runner<'a> {
         command
     }
 
-    fn run_to_end(&self, mut command: Command, merge: bool) -> Result<Printed, Problem> {
-        let (reader, writer) = io::pipe().map_err(cannot_run)?;
-        let log_reader = if merge {
-            command.stderr(writer.try_clone().map_err(cannot_run)?);
-            None
-        } else {
-            let (log_reader, log_writer) = io::pipe().map_err(cannot_run)?;
-            command.stderr(log_writer);
-            Some(log_reader)
+    fn run_to_end(&self, mut command: Command) -> Result<Printed, Problem> {
+        let patience = Patience {
+            limit: Some(self.time_limit),
+            remark: None,
         };
-        command.stdout(writer);
-        let deadline = Instant::now() + self.time_limit;
-        let mut child = RunningChild::start(&mut command).map_err(cannot_run)?;
-        // The command holds the write ends of the pipes. Drop it, or the readers wait forever.
-        drop(command);
-        let output = read_in_background(reader);
-        let log = log_reader.map(read_in_background);
-
-        let output = self.receive(&output, deadline, &mut child)?;
-        let log = match log {
-            Some(log) => self.receive(&log, deadline, &mut child)?,
-            None => String::new(),
-        };
-        let status = self.wait(deadline, &mut child)?;
-        Ok(Printed {
-            lines: clean(&output),
-            ending: status.code().map_or(Ending::Killed, Ending::Exit),
-            log,
-        })
-    }
-
-    fn receive(
-        &self,
-        from: &mpsc::Receiver<io::Result<Vec<u8>>>,
-        deadline: Instant,
-        child: &mut RunningChild,
-    ) -> Result<String, Problem> {
-        let left = deadline.saturating_duration_since(Instant::now());
-        let bytes = match from.recv_timeout(left) {
-            Ok(read) => read.map_err(cannot_run)?,
-            Err(RecvTimeoutError::Timeout) => return Err(self.too_slow(child)),
-            Err(RecvTimeoutError::Disconnected) => {
-                return Err(cannot_run(io::Error::other("its output was lost")));
-            }
-        };
-        if bytes.len() as u64 >= MAX_BYTES {
-            child.kill();
+        let ended = process::run(&mut command, patience).map_err(|failure| match failure {
+            Failure::Stopped => std::process::exit(130),
+            failure => cannot_run(failure),
+        })?;
+        if ended.stdout.len().max(ended.stderr.len()) >= MAX_BYTES {
             return Err(Problem::new(
                 format!("the program prints more than {MAX_BYTES} bytes"),
                 "show a run that prints less",
             ));
         }
-        Ok(String::from_utf8_lossy(&bytes).into_owned())
+        let Some(status) = ended.status else {
+            let seconds = self.time_limit.as_secs();
+            return Err(Problem::new(
+                format!("the program did not finish within {seconds} seconds"),
+                "show a run that ends by itself",
+            ));
+        };
+        Ok(Printed {
+            lines: clean(&ended.stdout),
+            ending: status.code().map_or(Ending::Killed, Ending::Exit),
+            log: ended.stderr,
+        })
     }
-
-    fn wait(&self, deadline: Instant, child: &mut RunningChild) -> Result<ExitStatus, Problem> {
-        loop {
-            if let Some(status) = child.child.try_wait().map_err(cannot_run)? {
-                return Ok(status);
-            }
-            if Instant::now() >= deadline {
-                return Err(self.too_slow(child));
-            }
-            thread::sleep(POLL);
-        }
-    }
-
-    fn too_slow(&self, child: &mut RunningChild) -> Problem {
-        child.kill();
-        Problem::new(
-            format!(
-                "the program did not finish within {} seconds",
-                self.time_limit.as_secs()
-            ),
-            "show a run that ends by itself",
-        )
-    }
-}
-
-/// The process group of the running program.
-static RUNNING: Mutex<Option<u32>> = Mutex::new(None);
-
-/// A program in its own process group. `cargo test` starts other programs, and killing the group
-/// stops those programs too.
-struct RunningChild {
-    child: Child,
-}
-
-impl RunningChild {
-    fn start(command: &mut Command) -> io::Result<Self> {
-        #[cfg(unix)]
-        std::os::unix::process::CommandExt::process_group(command, 0);
-        let child = command.spawn()?;
-        *RUNNING.lock().unwrap_or_else(PoisonError::into_inner) = Some(child.id());
-        Ok(Self { child })
-    }
-
-    fn kill(&mut self) {
-        kill_group(self.child.id());
-        // This fails if the program has already exited.
-        let _ = self.child.kill();
-        let _ = self.child.wait();
-    }
-}
-
-impl Drop for RunningChild {
-    fn drop(&mut self) {
-        *RUNNING.lock().unwrap_or_else(PoisonError::into_inner) = None;
-    }
-}
-
-#[cfg(unix)]
-fn kill_group(leader: u32) {
-    use rustix::process::{Pid, Signal, kill_process_group};
-    if let Some(pid) = i32::try_from(leader).ok().and_then(Pid::from_raw) {
-        // This fails if the group has already exited.
-        let _ = kill_process_group(pid, Signal::KILL);
-    }
-}
-
-#[cfg(not(unix))]
-fn kill_group(_leader: u32) {}
-
-/// On Ctrl-C, stops the running program and this tool. The program has its own process group, so it
-/// does not receive the terminal's signal.
-pub(crate) fn stop_on_interrupt() -> io::Result<()> {
-    let runtime = tokio::runtime::Builder::new_current_thread()
-        .enable_io()
-        .build()?;
-    thread::spawn(move || {
-        if runtime.block_on(tokio::signal::ctrl_c()).is_ok() {
-            let running = *RUNNING.lock().unwrap_or_else(PoisonError::into_inner);
-            if let Some(leader) = running {
-                kill_group(leader);
-            }
-            std::process::exit(130);
-        }
-    });
-    Ok(())
-}
-
-fn read_in_background(reader: impl Read + Send + 'static) -> mpsc::Receiver<io::Result<Vec<u8>>> {
-    let (send, receive) = mpsc::channel();
-    thread::spawn(move || {
-        let mut bytes = Vec::new();
-        let read = reader.take(MAX_BYTES).read_to_end(&mut bytes);
-        // The receiver is gone if the time limit was reached.
-        let _ = send.send(read.map(|_| bytes));
-    });
-    receive
 }
 
 /// Whether this is an environment variable that cargo sets to describe this tool, such as
@@ -305,8 +177,7 @@ pub(crate) fn last_lines(log: &str) -> String {
     })
 }
 
-#[allow(clippy::needless_pass_by_value)] // `map_err` needs this signature
-fn cannot_run(error: io::Error) -> Problem {
+fn cannot_run(error: impl fmt::Display) -> Problem {
     Problem::new(
         format!("the command cannot be run: {error}"),
         "make sure that cargo is installed",

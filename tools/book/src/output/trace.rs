@@ -124,7 +124,7 @@ fn written_by(
     workspace: &Workspace,
     runner: &mut Runner,
 ) -> Result<Vec<String>, Problem> {
-    let printed = runner.run(&CargoCommand::parse(command, workspace)?, false)?;
+    let printed = runner.run(&CargoCommand::parse(command, workspace)?)?;
     match printed.ending {
         Ending::Exit(0) => Ok(printed.lines),
         ending => Err(Problem::new(

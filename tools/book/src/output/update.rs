@@ -7,7 +7,6 @@ use anyhow::{Context, Result};
 
 use super::block::{Fault, OutputBlock};
 use super::run::Runner;
-use super::session::Sessions;
 use super::{compare, is_output_block, print, read_pages, trace};
 use crate::cli::RunOptions;
 use crate::finding::{self, Finding, Problem, counted};
@@ -22,14 +21,13 @@ pub(crate) fn update(workspace: &Workspace, options: &RunOptions) -> Result<bool
     let pages = read_pages(workspace, &options.pages)?;
     for page in &pages {
         let mut text = page.text.clone();
-        let sessions = Sessions::of(&text);
         // Iterate backwards, because a replacement shifts the text after it.
         for fence in page::fences(&page.text).iter().rev() {
             if !is_output_block(fence) {
                 continue;
             }
             blocks += 1;
-            match new_body(workspace, &mut runner, &sessions, fence) {
+            match new_body(workspace, &mut runner, fence) {
                 Ok(body) if body == trimmed(&fence.body) => {}
                 Ok(body) => {
                     let place = fence.body_range(&page.text);
@@ -66,12 +64,7 @@ pub(crate) fn update(workspace: &Workspace, options: &RunOptions) -> Result<bool
     Ok(problems == 0)
 }
 
-fn new_body(
-    workspace: &Workspace,
-    runner: &mut Runner,
-    sessions: &Sessions,
-    fence: &Fence,
-) -> Result<String, Fault> {
+fn new_body(workspace: &Workspace, runner: &mut Runner, fence: &Fence) -> Result<String, Fault> {
     let block = OutputBlock::parse(fence)?;
     let mut lines = Vec::new();
     for step in &block.steps {
@@ -79,7 +72,7 @@ fn new_body(
             line: step.line,
             problem,
         };
-        let printed = print(workspace, runner, sessions, &block, step).map_err(at_step)?;
+        let printed = print(workspace, runner, &block, step).map_err(at_step)?;
         if printed
             .iter()
             .any(|line| line.trim_start().starts_with("```"))

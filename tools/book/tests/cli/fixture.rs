@@ -42,6 +42,7 @@ fn main() {
     match arguments.first().map(String::as_str) {
         Some("fail") => std::process::exit(2),
         Some("loop") => loop {
+            std::fs::write("pid", std::process::id().to_string()).unwrap();
             std::thread::park();
         },
         Some("both") => both(),

@@ -68,9 +68,8 @@ fn each_distinct_command_is_run_once() {
 }
 
 #[test]
-fn standard_error_is_shown_only_when_the_block_asks_for_it() {
+fn standard_error_is_not_shown() {
     passes("```console\n$ cargo run -p ch01-program -- both\nout\nout again\n```");
-    passes("```console,stderr\n$ cargo run -p ch01-program -- both\nout\nerr\nout again\n```");
 }
 
 #[test]
@@ -89,11 +88,6 @@ fn a_test_run_is_shown_with_an_elision_for_its_time() {
     passes(
         "```console\n$ cargo test -p ch01-program\n\nrunning 1 test\ntest it_holds ... ok\n\n\
          test result: ok. 1 passed; [..] finished in [..]s\n```",
-    );
-    fails(
-        "```console,stderr\n$ cargo test -p ch01-program\n[...]\n```",
-        4,
-        "`console,stderr` works only with `cargo run`",
     );
 }
 
@@ -171,63 +165,6 @@ fn a_block_that_does_not_begin_with_a_command_fails_the_check() {
     );
 }
 
-/// Numbers the commands, to show that one process runs them all.
-const SESSION: &str = r#"
-fn main() {
-    for (number, command) in (1..).zip(std::env::args().skip(1)) {
-        println!("$ {command}");
-        if command != "silence" {
-            println!("command {number}");
-        }
-    }
-}
-"#;
-
-#[test]
-fn the_session_blocks_of_a_page_are_run_together_by_an_example() {
-    let page = |second| {
-        let book = with_block(&format!(
-            "```console,session=ch01-program\n$ any | thing\ncommand 1\n$ silence\n```\n\n\
-             Text.\n\n```console,session=ch01-program\n$ any | thing\n{second}\n```"
-        ));
-        book.write("chapters/01/examples/session.rs", SESSION);
-        book
-    };
-    page("command 3").check().assert_success();
-    page("command 1").check().finds(
-        "book/src/page.md:12",
-        "`any | thing` prints different output",
-    );
-}
-
-#[test]
-fn a_session_that_fails_is_reported() {
-    let book = with_block("```console,session=ch01-program\n$ a\ncommand 1\n```");
-    book.write(
-        "chapters/01/examples/session.rs",
-        "fn main() { eprintln!(\"no such command\"); std::process::exit(1) }\n",
-    );
-    let said = book.check();
-    said.finds(
-        "book/src/page.md:4",
-        "the session of this page ended with exit code 1\n",
-    );
-    assert!(said.stderr.contains("no such command"), "{said}");
-}
-
-#[test]
-fn a_session_that_does_not_echo_a_command_is_reported() {
-    let book = with_block("```console,session=ch01-program\n$ a\ncommand 1\n```");
-    book.write(
-        "chapters/01/examples/session.rs",
-        "fn main() { println!(\"command 1\") }\n",
-    );
-    book.check().finds(
-        "book/src/page.md:4",
-        "the session of this page did not echo `$ a`\n",
-    );
-}
-
 #[test]
 fn an_unknown_attribute_fails_the_check() {
     fails(
@@ -257,4 +194,29 @@ fn a_program_that_does_not_end_is_stopped() {
         "book/src/page.md:4",
         "the program did not finish within 1 seconds\n",
     );
+}
+
+#[test]
+fn a_program_that_prints_too_much_fails_the_check() {
+    let book = with_block("```console\n$ cargo run -p ch01-program -- file long\n[...]\n```");
+    book.write("long", &"x".repeat(2 << 20));
+    book.check()
+        .finds("book/src/page.md:4", "the program prints more than");
+}
+
+#[cfg(unix)]
+#[test]
+fn ctrl_c_stops_the_check_and_its_program() {
+    use harness::poll::blocking::until;
+    use rustix::process::{Pid, test_kill_process};
+
+    let book = with_block("```console\n$ cargo run -p ch01-program -- loop\n[...]\n```");
+    let mut tool = harness::Process::start(&mut book.command(&["check"])).unwrap();
+    let program = until("the program to start", || {
+        let id = std::fs::read_to_string(book.path("pid")).ok()?;
+        Pid::from_raw(id.parse().ok()?)
+    });
+    tool.signal("INT");
+    assert_eq!(until("the exit", || tool.exit_status()).code(), Some(130));
+    assert!(test_kill_process(program).is_err(), "the program survived");
 }

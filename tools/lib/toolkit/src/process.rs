@@ -9,7 +9,7 @@ use std::env;
 use std::io::{self, Read, Write as _};
 use std::process::{Child, Command, ExitStatus, Stdio};
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock};
 use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant};
 
@@ -25,12 +25,35 @@ const MAX_OUTPUT: u64 = 32 << 20;
 const OUTPUT_POLLS: u32 = 1000;
 
 static STOPPED: AtomicBool = AtomicBool::new(false);
+/// Locked for reading while a child runs.
+static CHILDREN: RwLock<()> = RwLock::new(());
 
 /// Makes Ctrl-C and termination signals stop the running child program. The function that runs the
 /// child then returns [`Failure::Stopped`].
 pub fn stop_on_interrupt() -> Result<(), Failure> {
-    let set = ctrlc::set_handler(|| STOPPED.store(true, Ordering::Relaxed));
+    on_interrupt(|| {})
+}
+
+/// Like [`stop_on_interrupt`], but also exits with code 130 as soon as no child is running. Use it
+/// in a program that does long work of its own and has nothing to clean up.
+pub fn exit_on_interrupt() -> Result<(), Failure> {
+    on_interrupt(|| {
+        let _no_children = CHILDREN.write();
+        std::process::exit(130);
+    })
+}
+
+fn on_interrupt(action: fn()) -> Result<(), Failure> {
+    let set = ctrlc::set_handler(move || {
+        STOPPED.store(true, Ordering::Relaxed);
+        action();
+    });
     set.map_err(|error| Failure::Failed(format!("cannot handle Ctrl-C: {error}")))
+}
+
+/// Whether Ctrl-C or a termination signal has arrived since [`stop_on_interrupt`].
+pub fn was_interrupted() -> bool {
+    STOPPED.load(Ordering::Relaxed)
 }
 
 /// Waits for `time`, or until Ctrl-C is pressed.
@@ -44,7 +67,7 @@ pub fn pause(time: Duration) -> Result<(), Failure> {
 }
 
 fn stopped() -> Result<(), Failure> {
-    if STOPPED.load(Ordering::Relaxed) {
+    if was_interrupted() {
         return Err(Failure::Stopped);
     }
     Ok(())
@@ -143,6 +166,7 @@ fn follow(
         Stdio::null()
     });
     command.stdout(Stdio::piped());
+    let _until_stopped = CHILDREN.read();
     let mut running = Running::start(command).map_err(|error| failed(&error))?;
     let outputs = [
         Output::read(running.child.stdout.take()),
