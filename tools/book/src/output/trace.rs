@@ -37,9 +37,8 @@ pub(super) fn shown_by(pages: &[SourcePage], workspace: &Workspace) -> Result<Ve
     for page in pages {
         let folder = page.path.parent().unwrap_or(&page.path);
         for directive in page::directives(&page.text) {
-            let file = directive.argument.split_whitespace().next();
-            if let (DIRECTIVE, Some(file)) = (directive.name.as_str(), file) {
-                paths.extend(folder.join(file).canonicalize());
+            if directive.name == DIRECTIVE {
+                paths.extend(folder.join(&directive.argument).canonicalize());
             }
         }
     }

@@ -9,7 +9,6 @@
 
 use std::path::Path;
 
-use diagram::KeepAlive;
 use sim::{Link, Plan};
 
 use super::{listing, sequence};
@@ -61,7 +60,7 @@ pub(crate) fn expand(
     let trace = sim::trace(&link.plan, violation.as_ref(), &story);
     let caption = caption.trim();
     let trace = with_title(&trace, caption);
-    let diagram = sequence::draw(&trace, file.shown(), KeepAlive::Folded)?;
+    let diagram = sequence::draw(&trace, file.shown())?;
     let name = if caption.is_empty() {
         "The run up to this moment".to_string()
     } else {

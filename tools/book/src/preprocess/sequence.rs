@@ -4,8 +4,7 @@
 //! for readers who cannot see the picture, the trace as text. The script `stepper.js` creates the
 //! controls, so readers without scripts see the whole picture, and no useless controls.
 //!
-//! A series of heartbeats is folded into a single row of the diagram. `{{#diagram FILE whole}}`
-//! draws each heartbeat.
+//! A series of heartbeats is folded into a single row of the diagram.
 
 use std::path::Path;
 
@@ -21,37 +20,24 @@ const MAX_BYTES: usize = 200 * 1024;
 const HOW_TO_WRITE: &str = "fix the program that writes the trace, and run it again; the format \
      is described in the documentation of the crate `diagram`";
 
-const HOW_TO_DRAW: &str = "write {{#diagram PATH}} or {{#diagram PATH whole}} on a line of its \
-     own, with the path of a trace, relative to the page";
-
 /// Returns the figure for a trace, with the trace as text below it.
 pub(crate) fn expand(
     argument: &str,
     page_folder: &Path,
     workspace: &Workspace,
 ) -> Result<String, Problem> {
-    let (path, keep_alive) = match argument.split_whitespace().collect::<Vec<_>>()[..] {
-        [path] => (path, KeepAlive::Folded),
-        [path, "whole"] => (path, KeepAlive::Drawn),
-        _ => {
-            return Err(Problem::new(
-                format!("`{argument}` does not name one trace"),
-                HOW_TO_DRAW,
-            ));
-        }
-    };
-    let file = listing::read(path, page_folder, workspace)?;
-    draw(&file.lines().join("\n"), file.shown(), keep_alive)
+    let file = listing::read(argument, page_folder, workspace)?;
+    draw(&file.lines().join("\n"), file.shown())
 }
 
 /// Returns the figure for the text of a trace. `shown` is the path to show in error messages.
-pub(super) fn draw(text: &str, shown: &str, keep_alive: KeepAlive) -> Result<String, Problem> {
+pub(super) fn draw(text: &str, shown: &str) -> Result<String, Problem> {
     let trace = Trace::parse(text).map_err(|error| {
         let what = format!("{shown}:{}: {}", error.line, error.reason);
         Problem::new(what, HOW_TO_WRITE)
     })?;
     let look = Look {
-        keep_alive,
+        keep_alive: KeepAlive::Folded,
         place: Place::Page,
     };
     let picture = svg(&trace, &look);
@@ -62,7 +48,7 @@ pub(super) fn draw(text: &str, shown: &str, keep_alive: KeepAlive) -> Result<Str
                 picture.len() / 1024,
                 MAX_BYTES / 1024
             ),
-            "draw a shorter run, or fold its heartbeats",
+            "draw a shorter run",
         ));
     }
     Ok(figure(&trace, text, &picture))

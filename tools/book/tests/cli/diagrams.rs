@@ -56,15 +56,6 @@ fn a_diagram_has_no_control_that_does_nothing_without_scripts() {
 }
 
 #[test]
-fn a_diagram_is_drawn_whole_if_the_page_says_so() {
-    let book = Book::with_page("# Page\n\n{{#diagram ../data/run.trace whole}}\n");
-    book.write("book/data/run.trace", TRACE);
-    book.run(&["build"]).assert_success();
-    let html = book.read("target/book/page.html");
-    assert_eq!(html.matches("class=\"event").count(), 7);
-}
-
-#[test]
 fn directives_in_a_trace_are_shown_as_text() {
     let trace = TRACE.replace(
         "2 n1 → n2 RequestVote term 2",
@@ -94,15 +85,6 @@ fn a_missing_trace_is_reported() {
     book.check().finds(
         "book/src/page.md:3",
         "the included file ../data/gone.trace does not exist\n",
-    );
-}
-
-#[test]
-fn a_diagram_of_another_kind_of_file_is_reported() {
-    let book = Book::with_page("# Page\n\n{{#diagram a.trace b.trace}}\n");
-    book.check().finds(
-        "book/src/page.md:3",
-        "`a.trace b.trace` does not name one trace\n",
     );
 }
 
