@@ -37,7 +37,8 @@ pub(crate) enum Command {
     /// Builds the book and serves it on this computer, until Ctrl-C
     ///
     /// The page in the browser reloads itself whenever a page, a chapter's code or
-    /// book.toml changes.
+    /// book.toml changes. From then on, each page is built when you open it, and the search, the
+    /// print view and the EPUB wait for a complete build.
     Serve(ServeOptions),
 
     /// Builds the book and prints its location
@@ -51,10 +52,8 @@ pub(crate) enum Command {
     /// Every listing must be compiled code, every link must lead somewhere, and every console block
     /// must show what its command prints. For this, `$ cargo run -p …` and `$ cargo test -p …` are
     /// run. On the page, `[...]` stands for any lines, and `[..]` for any text within a line. Tests
-    /// run one at a time, in the order of their names. In a `console,session=PACKAGE` block, other
-    /// commands are allowed: they are run by the example `session` of that package, which can start
-    /// a cluster for them. Every diagram's trace must match the output of its command. Lists all
-    /// problems, and exits with 1 if there are any.
+    /// run one at a time, in the order of their names. Every diagram's trace must match the output
+    /// of its command. Lists all problems, and exits with 1 if there are any.
     Check(RunOptions),
 
     /// Runs the commands of the console blocks and of the diagrams' traces, and writes
@@ -109,6 +108,10 @@ pub(crate) struct ServeOptions {
     /// Do not open the browser
     #[arg(long)]
     pub(crate) no_open: bool,
+
+    /// Do not add the WebAssembly target with rustup if it is missing. Live clusters need it
+    #[arg(long)]
+    pub(crate) no_install: bool,
 }
 
 #[derive(Debug, Clone, Args)]
@@ -130,8 +133,7 @@ impl RunOptions {
 }
 
 impl Cli {
-    /// Returns the command. `--port` and `--no-open` before the command are allowed only for
-    /// `serve`.
+    /// Returns the command. The options of `serve` may also come before it.
     pub(crate) fn into_command(self) -> Command {
         let early = self.serve;
         match self.command {
@@ -139,11 +141,12 @@ impl Cli {
             Some(Command::Serve(options)) => Command::Serve(ServeOptions {
                 port: options.port.or(early.port),
                 no_open: options.no_open || early.no_open,
+                no_install: options.no_install || early.no_install,
             }),
-            Some(_) if early.port.is_some() || early.no_open => Self::command()
+            Some(_) if early.port.is_some() || early.no_open || early.no_install => Self::command()
                 .error(
                     ErrorKind::ArgumentConflict,
-                    "--port and --no-open belong to `serve`",
+                    "--no-install, --port and --no-open belong to `serve`",
                 )
                 .exit(),
             Some(command) => command,

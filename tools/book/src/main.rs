@@ -59,7 +59,7 @@ fn run(cli: Cli) -> Result<bool> {
     let root = workspace::find_root(given.as_deref())?;
     let workspace = Rc::new(Workspace::load(&root)?);
     match command {
-        Command::Serve(options) => serve::run(&root, &options).map(|()| true),
+        Command::Serve(options) => serve::run(&workspace, &options).map(|()| true),
         Command::Build => build(&workspace),
         Command::Check(options) => {
             process::exit_on_interrupt()?;

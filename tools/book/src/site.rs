@@ -22,13 +22,16 @@ use crate::unindexed;
 use crate::warnings;
 use crate::workspace::{BOOK_TOML, Workspace};
 
-/// Where the site will be served. This determines the links on the 404 page.
+/// Where the site will be served.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Audience {
+pub(crate) enum Audience<'a> {
     /// At the address that the environment or book.toml gives.
     Published,
     /// At the root of the local server.
     Local,
+    /// Like `Local`, but in a separate folder, without the EPUB, and with text only on these pages.
+    /// They are Markdown files, relative to the root of the repository.
+    Draft(&'a [PathBuf]),
 }
 
 /// A rendered page and its Markdown file.
@@ -57,7 +60,7 @@ pub(crate) struct Site {
 }
 
 /// Returns the settings of book.toml and the environment, with the changes that this tool needs.
-pub(crate) fn load_config(root: &Path, audience: Audience) -> Result<Config> {
+pub(crate) fn load_config(root: &Path, audience: Audience<'_>) -> Result<Config> {
     let mut config = Config::from_disk(root.join(BOOK_TOML)).context("cannot read book.toml")?;
     config
         .update_from_env()
@@ -66,7 +69,12 @@ pub(crate) fn load_config(root: &Path, audience: Audience) -> Result<Config> {
     config.build.create_missing = false;
     // mdBook's preprocessors still run, but after ours: see `run_mdbook`.
     config.build.use_default_preprocessors = false;
-    if audience == Audience::Local {
+    if let Audience::Draft(_) = audience {
+        config.build.build_dir = "target/book-draft".into();
+    }
+    if audience != Audience::Published {
+        // A draft must ask for the same search index as the complete book. Nothing is cached anyway.
+        config.set("output.html.hash-files", false)?;
         config.set("output.html.site-url", "/")?;
     } else if let Some(address) = address(audience)? {
         config.set("output.html.site-url", address.path())?;
@@ -75,10 +83,10 @@ pub(crate) fn load_config(root: &Path, audience: Audience) -> Result<Config> {
 }
 
 /// The address of the published site, if it is known.
-fn address(audience: Audience) -> Result<Option<Address>> {
+fn address(audience: Audience<'_>) -> Result<Option<Address>> {
     match audience {
         Audience::Published => Address::from_environment(),
-        Audience::Local => Ok(None),
+        Audience::Local | Audience::Draft(_) => Ok(None),
     }
 }
 
@@ -87,7 +95,7 @@ pub(crate) fn source_folder(root: &Path, config: &Config) -> PathBuf {
     root.join(&config.book.src)
 }
 
-pub(crate) fn build(workspace: &Rc<Workspace>, audience: Audience) -> Result<Site> {
+pub(crate) fn build(workspace: &Rc<Workspace>, audience: Audience<'_>) -> Result<Site> {
     let config = load_config(&workspace.root, audience)?;
     let source = source_folder(&workspace.root, &config);
     let mut site = Site {
@@ -108,18 +116,27 @@ pub(crate) fn build(workspace: &Rc<Workspace>, audience: Audience) -> Result<Sit
     let seen = Rc::new(RefCell::new(Seen::default()));
     let to_finish = config.clone();
     let playground = Rc::new(Files::prepare(workspace)?);
+    let wanted = |page: &Path| match audience {
+        Audience::Draft(pages) => pages.contains(&workspace.relative(&source.join(page))),
+        _ => true,
+    };
     let (pages, messages) =
-        warnings::collect(|| run_mdbook(workspace, config, &playground, &seen, &|_| true));
+        warnings::collect(|| run_mdbook(workspace, config, &playground, &seen, &wanted));
     match pages {
         Ok(pages) => {
             if let Some(files) = playground.as_ref() {
                 files.write(&site.folder)?;
             }
+            let mut to_publish = pages.clone();
+            if let Audience::Draft(drafted) = audience {
+                to_publish.retain(|page| drafted.contains(&page.markdown));
+            }
             site.findings.extend(publish::finish(&publish::Book {
                 root: &workspace.root,
                 folder: &site.folder,
                 config: &to_finish,
-                pages: &pages,
+                pages: &to_publish,
+                has_epub: !matches!(audience, Audience::Draft(_)),
                 address: address(audience)?.as_ref(),
             })?);
             site.pages = pages;
@@ -155,14 +172,12 @@ pub(crate) fn render_only(
     folder.clone_into(&mut config.build.build_dir);
     config.set("output.html.search.enable", false)?;
     config.set("output.html.print.enable", false)?;
-    // mdBook refuses a redirect from a section of a page that it does not render.
-    config.set("output.html.redirect", serde_json::Map::new())?;
+    let source = config.book.src.clone();
     let seen = Rc::new(RefCell::new(Seen::default()));
     let pages = run_mdbook(workspace, config, &Rc::new(None), &seen, wanted);
-    Ok((
-        pages.context("mdBook cannot build the book")?,
-        seen.take().findings,
-    ))
+    let mut pages = pages.context("mdBook cannot build the book")?;
+    pages.retain(|page| page.markdown.strip_prefix(&source).is_ok_and(wanted));
+    Ok((pages, seen.take().findings))
 }
 
 fn run_mdbook(
@@ -177,8 +192,6 @@ fn run_mdbook(
         if let BookItem::Chapter(chapter) = item
             && chapter.source_path.as_deref().is_some_and(|it| !wanted(it))
         {
-            chapter.path = None;
-            chapter.source_path = None;
             chapter.content.clear();
         }
     });

@@ -15,7 +15,7 @@ use walkdir::WalkDir;
 
 static ELEMENT: LazyLock<Regex> = LazyLock::new(|| {
     Regex::new(
-        r#"(?s)<svg\b.*?</svg>|<form\b.*?</form>|<aside class="notes\b.*?</aside>|<div class="live-text">.*?</div>"#,
+        r#"(?s)<svg[\s>].*?</svg>|<form[\s>].*?</form>|<aside class="notes[ "].*?</aside>|<div class="live-text">.*?</div>"#,
     )
     .expect("a constant pattern")
 });

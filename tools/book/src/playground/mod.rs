@@ -16,6 +16,7 @@ use anyhow::{Context, Result};
 use toolkit::wasm;
 
 use crate::workspace::Workspace;
+pub(crate) use module::add_target;
 
 /// The folder of the scripts and styles.
 pub(crate) const THEME: &str = "book/theme/live";

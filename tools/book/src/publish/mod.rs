@@ -35,6 +35,7 @@ pub(crate) struct Book<'a> {
     pub(crate) folder: &'a Path,
     pub(crate) config: &'a Config,
     pub(crate) pages: &'a [RenderedPage],
+    pub(crate) has_epub: bool,
     /// The address of the published site, if it is known.
     pub(crate) address: Option<&'a Address>,
 }
@@ -71,7 +72,10 @@ impl Book<'_> {
 
 /// Post-processes the rendered site, and returns any problems.
 pub(crate) fn finish(book: &Book<'_>) -> Result<Vec<Finding>> {
-    let mut findings = epub::write(book)?;
+    let mut findings = Vec::new();
+    if book.has_epub {
+        findings = epub::write(book)?;
+    }
     let problems = amend_pages(book)?;
     findings.extend(problems.into_iter().map(|it| it.at(BOOK_TOML, None)));
     highlighter::trim(book)?;

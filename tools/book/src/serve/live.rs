@@ -11,11 +11,14 @@ use std::time::{Instant, SystemTime, UNIX_EPOCH};
 use axum::body::{self, Body};
 use axum::extract::Request;
 use axum::http::{HeaderValue, StatusCode, header};
-use axum::middleware::Next;
 use axum::response::sse::{Event, KeepAlive, Sse};
 use axum::response::{IntoResponse, Response};
 use futures_util::stream::{self, Stream};
-use tokio::sync::{RwLock, watch};
+use percent_encoding::percent_decode_str;
+use tokio::sync::{Mutex, watch};
+use tower_http::services::{ServeDir, ServeFile};
+
+use super::builder::Builder;
 
 /// The event stream's path. No page has a path that begins with underscores.
 pub(super) const PATH: &str = "/__builds";
@@ -54,8 +57,7 @@ impl Builds {
 #[derive(Clone)]
 pub(super) struct State {
     pub(super) builds: Builds,
-    /// Locked for writing while the site is being built.
-    pub(super) writing: Arc<RwLock<()>>,
+    pub(super) builder: Arc<Mutex<Builder>>,
 }
 
 /// Sends the name of the latest build now and after every build.
@@ -72,11 +74,10 @@ pub(super) async fn stream(
     Sse::new(events).keep_alive(KeepAlive::default())
 }
 
-/// Waits for a running build to finish, serves the file from disk, and adds the script to pages.
-pub(super) async fn prepare(
+/// Brings the requested file up to date, serves it, and adds the script to pages.
+pub(super) async fn file(
     axum::extract::State(state): axum::extract::State<State>,
     mut request: Request,
-    next: Next,
 ) -> Response {
     // The reload script can only be added to a complete page. So always respond with the whole
     // file, never with a byte range or with `304 Not Modified`.
@@ -87,9 +88,16 @@ pub(super) async fn prepare(
     ] {
         request.headers_mut().remove(conditional);
     }
-    let _site = state.writing.read().await;
+    let mut builder = state.builder.lock().await;
     let build = state.builds.latest.borrow().clone();
-    let mut response = next.run(request).await;
+    let path = percent_decode_str(request.uri().path()).decode_utf8_lossy();
+    let folder = tokio::task::block_in_place(|| builder.folder_for(&path));
+    let not_found = ServeFile::new(folder.join("404.html"));
+    let mut files = ServeDir::new(folder).not_found_service(not_found);
+    let Ok(response) = files.try_call(request).await else {
+        return StatusCode::INTERNAL_SERVER_ERROR.into_response();
+    };
+    let mut response = response.into_response();
     response
         .headers_mut()
         .insert(header::CACHE_CONTROL, HeaderValue::from_static("no-store"));

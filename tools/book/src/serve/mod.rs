@@ -3,26 +3,25 @@
 //! Only this computer can reach the server. The script that reloads pages is added when a page is
 //! sent, so the files in the build folder do not contain it.
 
+mod builder;
 mod live;
 mod watch;
 
 use std::io::{self, ErrorKind, Write};
 use std::net::{Ipv4Addr, SocketAddr, TcpListener};
-use std::path::{Path, PathBuf};
-use std::rc::Rc;
+use std::path::Path;
 use std::sync::Arc;
 use std::thread;
 
 use anyhow::{Context, Result, bail};
 use axum::Router;
 use axum::routing::get;
-use tokio::sync::RwLock;
-use tower_http::services::{ServeDir, ServeFile};
+use tokio::sync::Mutex;
 
 use crate::cli::ServeOptions;
-use crate::finding;
-use crate::site::{self, Audience};
+use crate::playground;
 use crate::workspace::Workspace;
+use builder::Builder;
 use live::Builds;
 
 const FIRST_PORT: u16 = 3000;
@@ -30,23 +29,23 @@ const FIRST_PORT: u16 = 3000;
 const PORTS: u16 = 20;
 
 /// Serves the book until Ctrl-C is pressed.
-pub(crate) fn run(root: &Path, options: &ServeOptions) -> Result<()> {
+pub(crate) fn run(workspace: &Workspace, options: &ServeOptions) -> Result<()> {
     let listener = bind(options.port)?;
-    eprintln!("Building the book, which takes a few seconds.");
-    let Some(folder) = rebuild(root)? else {
-        bail!("the book cannot be served until the problems above are fixed");
-    };
+    if !options.no_install {
+        playground::add_target(workspace);
+    }
+    eprintln!("Building the book. The first time, this takes about a minute.");
+    let builder = Arc::new(Mutex::new(Builder::start(&workspace.root)?));
     let address = format!("http://{}/", listener.local_addr()?);
     let builds = Builds::new();
-    let writing = Arc::new(RwLock::new(()));
-    start_watching(root, &builds, &writing)?;
+    start_watching(&workspace.root, builds.clone(), Arc::clone(&builder))?;
     // Print the address immediately: the parent process may be waiting for it.
     println!("The book is at {address} (press Ctrl-C to stop).");
     io::stdout().flush()?;
     if !options.no_open && open::that_detached(&address).is_err() {
         println!("No browser could be opened; open the address yourself.");
     }
-    serve(listener, &folder, builds, writing)
+    serve(listener, builds, builder)
 }
 
 /// Binds the requested port. If none was requested, tries [`PORTS`] ports in turn, then falls back
@@ -71,61 +70,29 @@ fn bind(port: Option<u16>) -> Result<TcpListener> {
     on_this_computer(0).context("cannot find a free port")
 }
 
-/// Builds the book, and reports its problems. Returns the site's folder, or `None` if the site was
-/// not written because of the problems.
-fn rebuild(root: &Path) -> Result<Option<PathBuf>> {
-    let workspace = Rc::new(Workspace::load(root)?);
-    let site = site::build(&workspace, Audience::Local)?;
-    finding::report(site.findings);
-    Ok(site.written.then_some(site.folder))
-}
-
-fn start_watching(root: &Path, builds: &Builds, writing: &Arc<RwLock<()>>) -> Result<()> {
+fn start_watching(root: &Path, builds: Builds, builder: Arc<Mutex<Builder>>) -> Result<()> {
     let changes = watch::start(root).context("cannot watch the files of the book")?;
-    let root = root.to_path_buf();
-    let (builds, writing) = (builds.clone(), Arc::clone(writing));
     thread::spawn(move || {
         while let Some(changed) = changes.next() {
             println!("{} changed, building again", changed.display());
-            let built = {
-                // Requests wait until the site is complete.
-                let _site = writing.blocking_write();
-                rebuild(&root)
-            };
-            match built {
-                Ok(Some(_)) => builds.announce(),
-                Ok(None) => {
-                    println!("The book will not update until the problems above are fixed.");
-                }
-                Err(error) => eprintln!("error: {error:#}"),
+            let mut builder = builder.blocking_lock();
+            if builder.update(changed) {
+                builds.announce();
             }
         }
     });
     Ok(())
 }
 
-fn serve(
-    listener: TcpListener,
-    folder: &Path,
-    builds: Builds,
-    writing: Arc<RwLock<()>>,
-) -> Result<()> {
-    let not_found = ServeFile::new(folder.join("404.html"));
-    let files = ServeDir::new(folder).not_found_service(not_found);
-    let state = live::State {
-        builds: builds.clone(),
-        writing,
-    };
-    let pages = Router::new()
-        .fallback_service(files)
-        .layer(axum::middleware::from_fn_with_state(state, live::prepare));
+fn serve(listener: TcpListener, builds: Builds, builder: Arc<Mutex<Builder>>) -> Result<()> {
     let router = Router::new()
-        .route(live::PATH, get(live::stream).with_state(builds))
-        .merge(pages);
+        .route(live::PATH, get(live::stream).with_state(builds.clone()))
+        .fallback(live::file)
+        .with_state(live::State { builds, builder });
 
     listener.set_nonblocking(true)?;
     let runtime = tokio::runtime::Runtime::new().context("cannot start the server")?;
-    runtime.block_on(async move {
+    let result = runtime.block_on(async move {
         let listener = tokio::net::TcpListener::from_std(listener)?;
         tokio::select! {
             served = async { axum::serve(listener, router).await } => {
@@ -136,5 +103,8 @@ fn serve(
                 interrupted.context("cannot wait for Ctrl-C")
             }
         }
-    })
+    });
+    // Do not wait for a request that is building the book.
+    runtime.shutdown_background();
+    result
 }

@@ -82,14 +82,18 @@ impl Changes {
     }
 }
 
-/// Whether the file is in a build folder, or is an editor's temporary file.
+/// Whether the file is in a build folder, is an editor's temporary file, or is a student's answer,
+/// which no page shows.
 fn is_ignored(path: &Path) -> bool {
-    path.iter().any(|part| {
-        let part = part.to_string_lossy();
-        part == "target" || part.starts_with(['.', '#']) || part.ends_with(['~', '#'])
-    }) || path
-        .extension()
-        .is_some_and(|it| it == "swp" || it == "tmp")
+    let is_answer = path.starts_with("exercises") && path.iter().nth(2) == Some("src".as_ref());
+    is_answer
+        || path.iter().any(|part| {
+            let part = part.to_string_lossy();
+            part == "target" || part.starts_with(['.', '#']) || part.ends_with(['~', '#'])
+        })
+        || path
+            .extension()
+            .is_some_and(|it| it == "swp" || it == "tmp")
 }
 
 #[cfg(test)]
@@ -97,11 +101,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn files_of_an_editor_are_ignored() {
+    fn temporary_files_and_answers_are_ignored() {
         for path in [
             "book/src/.a.md.swp",
             "book/src/a.md~",
             "chapters/x/target/y",
+            "exercises/raft/src/raft.rs",
         ] {
             assert!(is_ignored(Path::new(path)), "{path}");
         }

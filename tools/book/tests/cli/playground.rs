@@ -23,14 +23,19 @@ pub(crate) fn with_module() -> Book {
     program(
         &book,
         "bin/cargo",
-        "folder=target/playground/wasm32-unknown-unknown/playground\n\
-         mkdir -p $folder && echo module > $folder/playground.wasm",
+        concat!(
+            "[ $1 = build ] || exec '",
+            env!("CARGO"),
+            "' \"$@\"\n\
+         folder=target/playground/wasm32-unknown-unknown/playground\n\
+         mkdir -p $folder && echo module > $folder/playground.wasm"
+        ),
     );
     book
 }
 
 #[cfg(unix)]
-fn program(book: &Book, path: &str, text: &str) {
+pub(crate) fn program(book: &Book, path: &str, text: &str) {
     use std::os::unix::fs::PermissionsExt;
     book.write(path, &format!("#!/bin/sh\n{text}\n"));
     std::fs::set_permissions(book.path(path), std::fs::Permissions::from_mode(0o755))

@@ -2,9 +2,7 @@
 
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::{Ipv4Addr, TcpListener, TcpStream};
-#[cfg(unix)]
-use std::process::Command;
-use std::process::{Child, ChildStdout, Stdio};
+use std::process::{Child, ChildStdout, Command, Stdio};
 use std::time::Duration;
 
 use crate::fixture::Book;
@@ -22,8 +20,12 @@ struct Server {
 
 impl Server {
     fn start(book: &Book) -> Self {
-        let mut child = book
-            .command(&["serve", "--port", "0", "--no-open"])
+        Self::of(&mut book.command(&["serve"]))
+    }
+
+    fn of(command: &mut Command) -> Self {
+        let mut child = command
+            .args(["--port", "0", "--no-open"])
             .stdout(Stdio::piped())
             .spawn()
             .expect("to start the server");
@@ -87,10 +89,7 @@ fn a_page_is_html_and_a_stylesheet_is_css() {
         );
         assert!(page.contains("<h1 id=\"page\">"), "{page}");
     }
-    let start = book.read("target/book/page.html");
-    let name = start.split("css/general-").nth(1).expect("a stylesheet");
-    let name = name.split('"').next().expect("a name");
-    let style = server.get(&format!("/css/general-{name}"));
+    let style = server.get("/css/general.css");
     assert_eq!(status(&style), "200", "{style}");
     assert!(style.contains("content-type: text/css\r\n"), "{style}");
 }
@@ -145,6 +144,58 @@ fn a_changed_page_rebuilds_the_book_and_notifies_the_browser() {
     let mut line = String::new();
     server.stdout.read_line(&mut line).expect("a line");
     assert_eq!(line, "book/src/page.md changed, building again\n");
+}
+
+#[test]
+fn after_a_change_each_file_is_built_when_it_is_requested() {
+    let book = Book::with_page("# Page\n\n{{#include word.txt}}\n");
+    book.write(
+        "book/src/SUMMARY.md",
+        "- [Page](page.md)\n- [Other](other.md)\n",
+    );
+    book.write("book/src/other.md", "# Other\n\n{{#include word.txt}}\n");
+    book.write("book/src/word.txt", "aardvark");
+    let server = Server::start(&book);
+    let mut events = BufReader::new(server.ask("/__builds"));
+    next_build(&mut events);
+    for (word, whole) in [("zebra", "/searchindex.js"), ("walrus", "/print.html")] {
+        book.write("book/src/word.txt", word);
+        next_build(&mut events);
+        for path in ["/", "/other.html", "/page.html"] {
+            assert!(server.get(path).contains(word), "{path}");
+        }
+        assert!(server.get("/page.html").contains("href=\"other.html\""));
+        assert!(!book.read("target/book/other.html").contains(word));
+        assert!(server.get(whole).contains(word), "{whole}");
+        assert!(book.read("target/book/other.html").contains(word));
+    }
+}
+
+#[cfg(unix)]
+#[test]
+fn a_missing_webassembly_target_is_added_if_that_is_possible_and_wanted() {
+    use crate::playground::{program, with_module};
+
+    for (rustup, options, is_live) in [
+        ("mkdir $3", &[][..], true),
+        ("mkdir $3", &["--no-install", "serve"], false),
+        ("exit 1", &[], false),
+    ] {
+        let book = with_module();
+        let bin = book.path("bin").display().to_string();
+        program(&book, "bin/rustc", &format!("echo '{bin}/'$4"));
+        program(&book, "bin/rustup", &format!("cd '{bin}' && {rustup}"));
+        let server = Server::of(
+            book.command(options)
+                .env("CARGO", book.path("bin/cargo"))
+                .env("PATH", format!("{bin}:{}", std::env::var("PATH").unwrap()))
+                .env("RUSTUP_TOOLCHAIN", "stable")
+                .env_remove("CARGO_NET_OFFLINE")
+                .env_remove("WASM_CARGO"),
+        );
+        let page = server.get("/page.html");
+        assert_eq!(page.contains("data-files"), is_live, "{rustup} {options:?}");
+    }
 }
 
 /// Reads server-sent events until one carries a build id, and returns that id.

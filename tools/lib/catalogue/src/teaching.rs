@@ -29,9 +29,16 @@ pub fn timetable(root: &Path) -> Result<String, String> {
 ///
 /// Fails if a file cannot be read. The error names the file.
 pub fn misconceptions(root: &Path, chapter: u32) -> Result<String, String> {
-    let chapters = crate::read(root).map_err(why)?;
-    let chapter = chapters.iter().find(|it| it.number == chapter);
-    Ok(chapter.map_or_else(String::new, table_of_misconceptions))
+    let names = crate::folders(&root.join(crate::FOLDER)).map_err(why)?;
+    let Some(name) = names
+        .iter()
+        .find(|it| crate::number_of(it) == Some(chapter))
+    else {
+        return Ok(String::new());
+    };
+    // The table names no pages, so they need not be read.
+    let chapter = crate::chapter(root, name, chapter, &[]).map_err(why)?;
+    Ok(table_of_misconceptions(&chapter))
 }
 
 fn why(failure: Failure) -> String {

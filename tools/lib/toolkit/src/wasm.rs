@@ -6,7 +6,8 @@ use std::env;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-const TARGET: &str = "wasm32-unknown-unknown";
+/// The target's name in rustup.
+pub const TARGET: &str = "wasm32-unknown-unknown";
 
 /// The name of the module's package, and of the build profile that makes the module small.
 pub const PACKAGE: &str = "playground";
@@ -22,7 +23,7 @@ pub const HOW_TO_ADD: &str = "rustup target add wasm32-unknown-unknown";
 /// The environment variable that names another cargo executable, for when the default toolchain
 /// lacks the WebAssembly target. The toolchain of that executable must have either this target or
 /// the source code of the standard library.
-const CARGO: &str = "WASM_CARGO";
+pub const CARGO: &str = "WASM_CARGO";
 
 /// A cargo executable that can compile for WebAssembly, and the `rustc` that it uses.
 #[derive(Clone, Debug)]
