@@ -112,8 +112,8 @@ impl Wire {
         })))
     }
 
-    /// Returns the datagrams for a packet: one, unless the key file has an unusual form. Returns
-    /// `None` if the operating system provides no random numbers.
+    /// Returns the datagrams for a packet: one, unless the key file has comments or an unusual
+    /// form. Returns `None` if the operating system provides no random numbers.
     pub(crate) fn encode(&self, packet: &Packet) -> Option<Vec<Vec<u8>>> {
         let mut body = postcard::to_allocvec(packet).ok()?;
         if matches!(packet, Packet::Question(..)) {
@@ -242,6 +242,8 @@ mod tests {
             key.into(),
             format!("{key}\n").into_bytes(),
             format!("\n {key} \n\n").into_bytes(),
+            format!("# ours\n{key}\n").into_bytes(),
+            format!("{key}\r\n  # Zürich\r\n").into_bytes(),
             windows.encode_utf16().flat_map(u16::to_le_bytes).collect(),
             windows.into_bytes(),
         ];
@@ -255,6 +257,18 @@ mod tests {
             // A node of version 1 knows only the exact contents of the file.
             let exact = Salt::new(HKDF_SHA256, b"gossip 1").extract(file);
             assert!(decrypt(&exact, &sent[0][1..]).is_some());
+        }
+    }
+
+    #[test]
+    fn a_key_that_begins_like_a_comment_still_counts() {
+        for note in ["", "# ours\n", "This is the gossip key of our cluster.\n"] {
+            let wire = |key: &str| Wire::with_key(format!("#{key:x<40}\n{note}").as_bytes());
+            let sent = wire("a").encode(&swim(Vec::new()));
+            for datagram in sent.expect("there are random numbers") {
+                assert!(wire("a").decode(&datagram).is_ok());
+                assert!(wire("b").decode(&datagram).is_err());
+            }
         }
     }
 

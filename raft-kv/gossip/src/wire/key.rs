@@ -1,7 +1,8 @@
 //! The gossip key, which may be text that an editor has saved differently on each host.
 //!
 //! The key is the exact contents of its file, because that is what the nodes of version 1 expect.
-//! So a node cannot normalize its key. Instead, it also accepts the other common forms of the text.
+//! So a node cannot normalize its key. Instead, it also accepts the other common forms of the text,
+//! with and without its comment lines.
 
 use raft_node::text;
 
@@ -17,21 +18,33 @@ pub(super) struct Secrets {
 
 impl Secrets {
     pub(super) fn of(file: &[u8]) -> Self {
-        let mut accepted = common_forms(file);
+        let text = text::decode(file);
+        let bare = without_comments(&text);
         let mut sent = vec![file.to_vec()];
-        if !accepted.contains(&sent[0]) {
-            // Nodes with another copy of the text cannot guess this form.
-            sent.extend(accepted.first().cloned());
+        let mut accepted = sent.clone();
+        for text in [text].into_iter().chain(bare) {
+            let forms = common_forms(&text);
+            if !forms.contains(&sent[0]) {
+                // Nodes with another copy of the text cannot guess this form.
+                sent.extend(forms.first().cloned());
+            }
+            accepted.extend(forms.into_iter().filter(|form| form != file));
         }
-        accepted.retain(|form| form != file);
-        accepted.insert(0, file.to_vec());
         Secrets { sent, accepted }
     }
 }
 
-/// The ways in which the text in `file` is commonly saved. Empty if the file is not text.
-fn common_forms(file: &[u8]) -> Vec<Vec<u8>> {
-    let text = text::decode(file);
+/// Removes the lines that begin with `#`. Returns `None` if there are none, or if the rest does not
+/// look like a key: the secret itself may begin with `#`, and a note must not take its place.
+fn without_comments(text: &str) -> Option<String> {
+    let lines = text.split_inclusive('\n');
+    let rest: String = lines.filter(|line| !line.starts_with('#')).collect();
+    let has_key = rest.split_whitespace().any(|word| word.len() >= MIN_KEY);
+    (has_key && rest != text).then_some(rest)
+}
+
+/// The ways in which `text` is commonly saved. Empty if it is too short, or not printable ASCII.
+fn common_forms(text: &str) -> Vec<Vec<u8>> {
     let text = text.trim();
     let is_text = |byte: u8| byte.is_ascii_graphic() || byte.is_ascii_whitespace();
     if text.len() < MIN_KEY || !text.bytes().all(is_text) {
