@@ -103,11 +103,10 @@
 //! - A simulator with disks, clocks and clients searches for violations and shrinks each failure
 //!   that it finds (`tools/sim`, `cargo sim`).
 //! - Invalid messages, both generated and mutated, must not cause a panic, stop a node, or make it
-//!   break a promise (`tests/claims/hostile_input.rs`, `HOSTILE_SEEDS=a..b`, and `fuzz/`). On
-//!   2026-11-21, seeds 0..60000 passed: 15 978 376 messages, with overflow checks and debug
-//!   assertions.
+//!   break a promise (`tests/claims/hostile_input.rs`, `HOSTILE_SEEDS=a..b`, and `fuzz/`).
 //! - Tests count memory allocations, which must not grow with the log
-//!   (`tests/claims/allocations.rs`). `cargo bench -p raft-kernel` measures other costs.
+//!   (`tests/claims/allocations.rs`). `cargo bench -p raft-kernel` measures other costs, and
+//!   `versus/README.md` compares the speed with that of raft-rs.
 
 mod acknowledgement;
 mod check;

@@ -54,8 +54,9 @@ pub enum DirectoryError {
     NoLog(PathBuf),
     /// It has the files of a member, and this subdirectory with other data.
     #[error(
-        "{0} contains both a member's files and other data in {1}, probably from a restore. To \
-         keep the member, move {1} away. To use the restored data, move the rest away"
+        "{0} contains both a member's files and other data in the subdirectory `{1}`, probably \
+         from a restore. To keep the existing data, move that subdirectory elsewhere. To use the \
+         restored data, move the other files elsewhere"
     )]
     TwoMembers(PathBuf, &'static str),
     /// Its member has run, but the store is gone.
