@@ -1,6 +1,6 @@
 //! Chapter 13: a replicated calculator with an HTTP interface.
 //!
-//! The program that the chapter builds is in `chapters`. This is the complete one, which shares its
+//! The program that the chapter builds is in `chapters`. This is the demo, which shares its
 //! state machine.
 //!
 //! | module | purpose |
