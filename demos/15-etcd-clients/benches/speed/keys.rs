@@ -34,7 +34,7 @@ pub(crate) async fn run(directory: &Path, rounds: usize) -> Result<()> {
     for cluster in [&mut many, &mut few] {
         measure(cluster, 64, WARM_UP).await?;
     }
-    let method = format!("Both clusters run this chapter's program, warmed up with {WARM_UP} puts");
+    let method = format!("Both clusters run chapter 15's demo, warmed up with {WARM_UP} puts");
     print_method(rounds, &method, " keys");
     println!("measured,{MANY_KEYS} keys,{KEYS} keys,ratio");
     for (clients, puts) in LOADS {
