@@ -1,5 +1,7 @@
 //! Chapter 11: what a node promises once it has a disk.
 
+mod data;
+
 use std::cell::RefCell;
 use std::fs;
 use std::net::TcpListener;
@@ -22,20 +24,17 @@ use crate::program::node::Node;
 use crate::program::protocol::{Member, Request, Response};
 use crate::program::{client, record};
 
-/// A temporary directory, in which a node can create its own.
+/// A node's files, in a temporary folder.
 pub(crate) struct Home {
-    path: PathBuf,
+    folder: data::Data,
     /// The durable files when they were last opened, and what they held. Most steps change neither.
     opened: Rc<RefCell<(Option<Files>, MemoryStorage)>>,
 }
 
 impl Home {
     pub(crate) fn new() -> Result<Home> {
-        let path =
-            Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("{:x}", rand::random::<u64>()));
-        fs::create_dir_all(&path)?;
         Ok(Home {
-            path,
+            folder: data::Data::new()?,
             opened: Rc::default(),
         })
     }
@@ -54,7 +53,7 @@ impl Home {
     }
 
     pub(crate) fn data(&self) -> String {
-        self.path.join("data").display().to_string()
+        self.folder.0.join("data").display().to_string()
     }
 
     pub(crate) fn file(&self) -> PathBuf {
@@ -70,7 +69,7 @@ impl Home {
     /// Restarts a node from files that are not durable yet, as after a kill.
     pub(crate) fn restart(self) -> Result<Tested> {
         if cfg!(unix) {
-            fs::File::open(&self.path)?.sync_all()?;
+            fs::File::open(&self.folder.0)?.sync_all()?;
         }
         let node = Node::new(Disk::open(self.data().as_ref())?)?;
         Ok(Tested { node, home: self })
@@ -92,12 +91,6 @@ impl Home {
             }
             Ok(opened.borrow().1.clone())
         }))
-    }
-}
-
-impl Drop for Home {
-    fn drop(&mut self) {
-        _ = fs::remove_dir_all(&self.path);
     }
 }
 

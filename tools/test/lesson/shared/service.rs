@@ -1,13 +1,14 @@
 //! Runs and queries the services of chapters 13 to 17.
 #![allow(dead_code, reason = "each chapter needs only a part")]
 
+mod data;
+
 use std::fmt::Debug;
 use std::io::{self, Write};
 use std::net::TcpStream;
-use std::path::{Path, PathBuf};
-use std::process::{self, Command};
-use std::sync::atomic::{AtomicU32, Ordering};
+use std::process::Command;
 
+pub(crate) use data::Data;
 use harness::{Console, TIMEOUT};
 use lesson::{Result, ensure};
 
@@ -25,33 +26,13 @@ pub(crate) fn same<A: PartialEq<E> + Debug, E: Debug>(
     Ok(())
 }
 
-/// A temporary folder for the directories of nodes.
-pub(crate) struct Data(pub(crate) PathBuf);
-
 impl Data {
-    pub(crate) fn new() -> Result<Self> {
-        static COUNT: AtomicU32 = AtomicU32::new(0);
-        let count = COUNT.fetch_add(1, Ordering::Relaxed);
-        let name = format!("service-{}-{count}", process::id());
-        let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join(name);
-        // A killed test with the same process id may have left its files.
-        _ = std::fs::remove_dir_all(&folder);
-        std::fs::create_dir_all(&folder)?;
-        Ok(Data(folder))
-    }
-
     /// The command for node `id`, which joins the node at the address `join`.
     pub(crate) fn node(&self, program: &str, id: u8, join: Option<&str>) -> Command {
         let mut command = Command::new(program);
         command.arg(self.0.join(id.to_string()));
         command.args(join.map(|member| format!("--join={member}")));
         command
-    }
-}
-
-impl Drop for Data {
-    fn drop(&mut self) {
-        _ = std::fs::remove_dir_all(&self.0);
     }
 }
 
