@@ -1,5 +1,5 @@
 # Publishes the book to GitHub Pages, with the engine's documentation under /api.
-# It waits only for the book's own checks, so that a fault elsewhere cannot keep the book offline.
+# It does not wait for the workflow CI, so that a fault elsewhere cannot keep the book offline.
 name: Book
 
 on:
@@ -32,11 +32,9 @@ jobs:
       - id: pages
         uses: actions/configure-pages@v6
       - uses: Swatinem/rust-cache@v2
-      # The next steps copy the results into the book.
+      # The next step copies the results into the book.
       - name: Compile the labs' changed engines for the playground
         run: cargo lab module
-      - name: Check the book's listings, links and program output
-        run: cargo book check
       - name: Build the book for the address that it will have
         run: cargo book build
         env:

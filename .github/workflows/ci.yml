@@ -89,6 +89,19 @@ jobs:
           git fetch --quiet --depth 1 https://github.com/etcd-io/raft "$COMMIT"
           git checkout --quiet FETCH_HEAD
           echo "ETCD_RAFT_DIR=$PWD" >>"$GITHUB_ENV"
+      # Otherwise .ci/recent-etcd would take whichever version Debian's unstable suite has today.
+      - name: Fetch a fixed release of etcd
+        if: matrix.lane == 'test' || matrix.lane == 'deploy'
+        shell: bash
+        env:
+          VERSION: v3.5.30
+        run: |
+          cd "$RUNNER_TEMP"
+          name=etcd-$VERSION-linux-amd64
+          curl -fsSLO --retry 3 "https://github.com/etcd-io/etcd/releases/download/$VERSION/$name.tar.gz"
+          tar -xzf "$name.tar.gz" --no-same-owner
+          "$name/etcd" --version
+          echo "RECENT_ETCD=$PWD/$name/etcd" >>"$GITHUB_ENV"
       - uses: actions/setup-node@v6
         if: matrix.lane == 'lint' || matrix.lane == 'book'
         with:
@@ -162,15 +175,14 @@ jobs:
         working-directory: exercises/raft/go
 
   oldest:
-    # The minimum supported Rust version, as stated in Cargo.toml and the README. This also shows
-    # that `cargo test` passes without root and without the other tools.
+    # The minimum supported Rust version, as stated in Cargo.toml and the README.
     name: rust-version
     needs: plan
-    if: contains(fromJSON(needs.plan.outputs.lanes), 'test')
+    if: contains(fromJSON(needs.plan.outputs.lanes), 'lint')
     runs-on: ubuntu-latest
     timeout-minutes: 45
     steps:
       - uses: actions/checkout@v7
       - run: rustup toolchain install 1.90 --profile minimal && rustup default 1.90
       - uses: Swatinem/rust-cache@v2
-      - run: cargo test --locked --no-fail-fast
+      - run: cargo check --locked --workspace --all-targets

@@ -1,5 +1,6 @@
 # Tries the newest stable Rust, which many readers have. Nothing waits for this workflow: the others
 # use a fixed version, so that a new warning cannot fail an unrelated change.
+# It also shows that `cargo test` passes without root and without the other tools.
 name: Newest Rust
 
 on:
