@@ -1,6 +1,6 @@
 # The checks that must pass on main. They live in .ci/run, so that anyone can run them locally.
-# A pull request runs the lanes that it affects, a push runs all lanes on samples, and the nightly
-# run checks everything.
+# A pull request runs the lanes that it affects, a push runs all but `cross` on samples, and the
+# nightly run checks everything.
 name: CI
 
 on:

@@ -35,7 +35,7 @@ async function openHandedInLinks(visit) {
         await board.openLink(answer.link);
         await expectWin(board, answer);
     }
-    await board.shows('0 of 7 solved', '.score');
+    await board.shows(`0 of ${ANSWERS.length} solved`, '.score');
 }
 
 async function openBadLinks(visit) {

@@ -33,7 +33,7 @@ async function solveAll(visit) {
         await board.shows(`Rule off: ${puzzle.rule}`, '.switch');
         await board.make(...steps.map(([move]) => move));
         await expectWin(board, answer);
-        await board.shows(`${at + 1} of 7 solved`, '.score');
+        await board.shows(`${at + 1} of ${ANSWERS.length} solved`, '.score');
         await inspect(visit);
         await board.press('Replay with the rule on');
         await expectContrast(board, answer);
@@ -58,7 +58,7 @@ async function takeDetours(visit) {
             await expectContrast(board, detour);
         }
     }
-    await board.shows('3 of 7 solved', '.score');
+    await board.shows(`3 of ${ANSWERS.length} solved`, '.score');
 }
 
 async function keepTheScore(visit) {
@@ -66,13 +66,13 @@ async function keepTheScore(visit) {
     await board.press('Solution');
     await board.follow();
     await expectWin(board, ANSWERS[0]);
-    await board.shows('0 of 7 solved', '.score');
+    await board.shows(`0 of ${ANSWERS.length} solved`, '.score');
     await pick(board, 2);
     await board.make(...board.scripts[1].steps.map(([move]) => move));
     await pick(board, 3);
     await visit.page.reload();
     await Cluster.open(visit);
-    await board.shows('1 of 7 solved', '.score');
+    await board.shows(`1 of ${ANSWERS.length} solved`, '.score');
 }
 
 async function animateAReplay(visit) {
