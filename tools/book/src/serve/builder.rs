@@ -1,9 +1,11 @@
 //! Builds as little of the book as the browser needs.
 //!
 //! The whole book takes too long to build after every save. So after a change, each page is
-//! rendered when it is requested, as a draft: a site in which the other pages are empty. Files
-//! that are made from all pages, such as the search index, need a complete build.
+//! rendered when it is requested, as a draft: a site in which the other pages are empty. The
+//! print view and the EPUB need a complete build. The search keeps the index of the last one,
+//! because waiting for a new index after every save would be worse than missing new words.
 
+use std::fs;
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
 
@@ -43,15 +45,28 @@ impl Builder {
         Ok(builder)
     }
 
-    /// Renders the open page, and the changed one so that its problems are reported. Returns false
-    /// if that fails.
+    /// Renders the open page, and those that show the changed file, so that their problems are
+    /// reported. Returns false if that fails.
     pub(super) fn update(&mut self, changed: PathBuf) -> bool {
+        // A directive's path is relative, so it may lack `book/`.
+        let name = changed.strip_prefix("book").unwrap_or(&changed);
+        let name = format!("../{}", name.display()).replace('\\', "/");
+        let shows_it = |page: &&PathBuf| {
+            fs::read_to_string(self.root.join(page)).is_ok_and(|text| text.contains(&name))
+        };
+        let pages = self
+            .pages
+            .iter()
+            .map(|page| &page.markdown)
+            .filter(shows_it);
+        let pages = pages.chain(&self.open).cloned().chain([changed]).collect();
         self.is_outdated = true;
-        self.try_build(Some(self.open.iter().cloned().chain([changed]).collect()))
+        self.try_build(Some(pages))
     }
 
-    /// Builds the file at a URL's decoded `path` if necessary, and returns the folder to serve.
-    pub(super) fn folder_for(&mut self, path: &str) -> &Path {
+    /// Builds the file at a URL's decoded `path` if necessary. Returns the folder to serve it from,
+    /// or `None` if it cannot be built.
+    pub(super) fn folder_for(&mut self, path: &str) -> Option<&Path> {
         let mut file = PathBuf::from(path.trim_start_matches('/'));
         if path.ends_with('/') {
             file.push("index.html");
@@ -61,21 +76,24 @@ impl Builder {
             .pages
             .first()
             .filter(|_| file == Path::new("index.html")));
-        let needs_all_pages = matches!(path, "/print.html" | "/searchindex.js")
-            || file.extension().is_some_and(|it| it == "epub");
+        let needs_all_pages =
+            path == "/print.html" || file.extension().is_some_and(|it| it == "epub");
         if let Some(page) = page.map(|page| page.markdown.clone()) {
             self.open = Some(page.clone());
             let is_drafted = matches!(&self.draft, Some((_, pages)) if pages.contains(&page));
-            if self.is_outdated && !is_drafted {
-                self.try_build(Some(vec![page]));
+            if self.is_outdated && !is_drafted && !self.try_build(Some(vec![page])) {
+                return None;
             }
         } else if needs_all_pages && self.is_outdated {
             eprintln!("Building the whole book for {}", file.display());
-            self.try_build(None);
+            if !self.try_build(None) {
+                return None;
+            }
         }
-        self.draft
-            .as_ref()
-            .map_or(&self.complete, |(folder, _)| folder)
+        match &self.draft {
+            Some((folder, _)) if path != "/searchindex.js" => Some(folder),
+            _ => Some(&self.complete),
+        }
     }
 
     fn try_build(&mut self, draft: Option<Vec<PathBuf>>) -> bool {

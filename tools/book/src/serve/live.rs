@@ -12,7 +12,7 @@ use axum::body::{self, Body};
 use axum::extract::Request;
 use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::sse::{Event, KeepAlive, Sse};
-use axum::response::{IntoResponse, Response};
+use axum::response::{Html, IntoResponse, Response};
 use futures_util::stream::{self, Stream};
 use percent_encoding::percent_decode_str;
 use tokio::sync::{Mutex, watch};
@@ -91,7 +91,14 @@ pub(super) async fn file(
     let mut builder = state.builder.lock().await;
     let build = state.builds.latest.borrow().clone();
     let path = percent_decode_str(request.uri().path()).decode_utf8_lossy();
-    let folder = tokio::task::block_in_place(|| builder.folder_for(&path));
+    let Some(folder) = tokio::task::block_in_place(|| builder.folder_for(&path)) else {
+        let page = "<!DOCTYPE html><p>The book cannot be built. The terminal says why.</p>";
+        return add_script(
+            (StatusCode::INTERNAL_SERVER_ERROR, Html(page)).into_response(),
+            &build,
+        )
+        .await;
+    };
     let not_found = ServeFile::new(folder.join("404.html"));
     let mut files = ServeDir::new(folder).not_found_service(not_found);
     let Ok(response) = files.try_call(request).await else {

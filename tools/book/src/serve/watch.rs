@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 use std::sync::mpsc::{self, Receiver};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use notify::{Event, EventKind, RecommendedWatcher, RecursiveMode, Watcher};
 
@@ -59,7 +59,15 @@ impl Changes {
                 break path;
             }
         };
-        while self.events.recv_timeout(QUIET).is_ok() {}
+        // Reads are events too, and a program that keeps reading must not delay the build.
+        let mut last = Instant::now();
+        while let Some(left) = QUIET.checked_sub(last.elapsed())
+            && let Ok(event) = self.events.recv_timeout(left)
+        {
+            if self.relevant(event).is_some() {
+                last = Instant::now();
+            }
+        }
         Some(changed)
     }
 

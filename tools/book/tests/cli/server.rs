@@ -158,17 +158,35 @@ fn after_a_change_each_file_is_built_when_it_is_requested() {
     let server = Server::start(&book);
     let mut events = BufReader::new(server.ask("/__builds"));
     next_build(&mut events);
-    for (word, whole) in [("zebra", "/searchindex.js"), ("walrus", "/print.html")] {
-        book.write("book/src/word.txt", word);
-        next_build(&mut events);
-        for path in ["/", "/other.html", "/page.html"] {
-            assert!(server.get(path).contains(word), "{path}");
-        }
-        assert!(server.get("/page.html").contains("href=\"other.html\""));
-        assert!(!book.read("target/book/other.html").contains(word));
-        assert!(server.get(whole).contains(word), "{whole}");
-        assert!(book.read("target/book/other.html").contains(word));
+    book.write("book/src/word.txt", "zebra");
+    next_build(&mut events);
+    assert!(server.get("/searchindex.js").contains("aardvark"));
+    for path in ["/", "/other.html", "/page.html"] {
+        assert!(server.get(path).contains("zebra"), "{path}");
     }
+    assert!(server.get("/page.html").contains("href=\"other.html\""));
+    assert!(!book.read("target/book/other.html").contains("zebra"));
+    assert_eq!(server.get("/print.html").matches("zebra").count(), 2);
+    assert!(server.get("/searchindex.js").contains("zebra"));
+}
+
+#[test]
+fn a_change_that_breaks_the_book_is_reported_and_no_old_page_is_served() {
+    let book = Book::with_page("# Page\n\n{{#include ../data/word.txt}}\n");
+    book.write("book/data/word.txt", "aardvark");
+    let log = std::fs::File::create(book.path("log")).unwrap();
+    let server = Server::of(book.command(&[]).stderr(log));
+    let wait_for = |text| harness::poll::blocking::until(text, || book.read("log").find(text));
+    std::fs::remove_file(book.path("book/data/word.txt")).unwrap();
+    wait_for("page.md:3");
+    book.write(
+        "book/src/SUMMARY.md",
+        "- [Page](page.md)\n- [New](new.md)\n",
+    );
+    wait_for("new.md");
+    let answer = server.get("/page.html");
+    assert_eq!(status(&answer), "500", "{answer}");
+    assert!(answer.contains("new EventSource("), "{answer}");
 }
 
 #[cfg(unix)]
