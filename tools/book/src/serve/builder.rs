@@ -5,6 +5,7 @@
 //! print view and the EPUB need a complete build. The search keeps the index of the last one,
 //! because waiting for a new index after every save would be worse than missing new words.
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
@@ -45,21 +46,25 @@ impl Builder {
         Ok(builder)
     }
 
-    /// Renders the open page, and those that show the changed file, so that their problems are
+    /// Renders the open page, and those that show a changed file, so that their problems are
     /// reported. Returns false if that fails.
-    pub(super) fn update(&mut self, changed: PathBuf) -> bool {
+    pub(super) fn update(&mut self, changed: BTreeSet<PathBuf>) -> bool {
         // A directive's path is relative, so it may lack `book/`.
-        let name = changed.strip_prefix("book").unwrap_or(&changed);
-        let name = format!("../{}", name.display()).replace('\\', "/");
+        let names: Vec<_> = changed
+            .iter()
+            .map(|it| it.strip_prefix("book").unwrap_or(it))
+            .map(|it| format!("../{}", it.display()).replace('\\', "/"))
+            .collect();
         let shows_it = |page: &&PathBuf| {
-            fs::read_to_string(self.root.join(page)).is_ok_and(|text| text.contains(&name))
+            fs::read_to_string(self.root.join(page))
+                .is_ok_and(|text| names.iter().any(|name| text.contains(name)))
         };
         let pages = self
             .pages
             .iter()
             .map(|page| &page.markdown)
             .filter(shows_it);
-        let pages = pages.chain(&self.open).cloned().chain([changed]).collect();
+        let pages = pages.chain(&self.open).cloned().chain(changed).collect();
         self.is_outdated = true;
         self.try_build(Some(pages))
     }

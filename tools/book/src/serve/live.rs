@@ -139,9 +139,20 @@ async fn add_script(response: Response, build: &str) -> Response {
     Response::from_parts(parts, Body::from(page))
 }
 
+/// A browser opens only six connections to a server, so a hidden tab closes its event stream.
 fn script(build: &str) -> String {
     format!(
-        "<script>new EventSource(\"{PATH}\").onmessage = \
-         (event) => {{ if (event.data !== \"{build}\") location.reload(); }};</script>\n"
+        r#"<script>{{
+let events;
+const listen = () => {{
+    events?.close();
+    if (document.hidden) return;
+    events = new EventSource("{PATH}");
+    events.onmessage = (event) => {{ if (event.data !== "{build}") location.reload(); }};
+}};
+document.addEventListener("visibilitychange", listen);
+listen();
+}}</script>
+"#
     )
 }

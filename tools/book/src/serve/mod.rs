@@ -72,9 +72,14 @@ fn bind(port: Option<u16>) -> Result<TcpListener> {
 
 fn start_watching(root: &Path, builds: Builds, builder: Arc<Mutex<Builder>>) -> Result<()> {
     let changes = watch::start(root).context("cannot watch the files of the book")?;
+    let root = root.to_owned();
     thread::spawn(move || {
         while let Some(changed) = changes.next() {
-            println!("{} changed, building again", changed.display());
+            // An editor's temporary files are gone by now.
+            let named = changed.iter().find(|it| root.join(it).is_file());
+            if let Some(path) = named.or(changed.first()) {
+                println!("{} changed, building again", path.display());
+            }
             let mut builder = builder.blocking_lock();
             if builder.update(changed) {
                 builds.announce();

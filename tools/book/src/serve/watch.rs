@@ -1,5 +1,6 @@
 //! Detects changes to the book's sources.
 
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::sync::mpsc::{self, Receiver};
 use std::time::{Duration, Instant};
@@ -50,34 +51,33 @@ pub(super) fn start(root: &Path) -> notify::Result<Changes> {
 }
 
 impl Changes {
-    /// Waits for a change, and then waits until the files have stopped changing. Returns one of the
+    /// Waits for a change, and then waits until the files have stopped changing. Returns the
     /// changed files, relative to the root.
-    pub(super) fn next(&self) -> Option<PathBuf> {
-        let changed = loop {
-            let event = self.events.recv().ok()?;
-            if let Some(path) = self.relevant(event) {
-                break path;
-            }
-        };
+    pub(super) fn next(&self) -> Option<BTreeSet<PathBuf>> {
+        let mut changed = BTreeSet::new();
+        while changed.is_empty() {
+            changed.extend(self.relevant(self.events.recv().ok()?));
+        }
         // Reads are events too, and a program that keeps reading must not delay the build.
         let mut last = Instant::now();
         while let Some(left) = QUIET.checked_sub(last.elapsed())
             && let Ok(event) = self.events.recv_timeout(left)
         {
-            if self.relevant(event).is_some() {
+            for path in self.relevant(event) {
+                changed.insert(path);
                 last = Instant::now();
             }
         }
         Some(changed)
     }
 
-    fn relevant(&self, event: notify::Result<Event>) -> Option<PathBuf> {
+    fn relevant(&self, event: notify::Result<Event>) -> Vec<PathBuf> {
         let event = event
             .inspect_err(|error| eprintln!("error: cannot watch the book's files: {error}"))
-            .ok()?;
+            .unwrap_or_default();
         // Ignore reads: otherwise, each build would trigger the next.
         if matches!(event.kind, EventKind::Access(_)) {
-            return None;
+            return Vec::new();
         }
         let inside = event
             .paths
@@ -85,8 +85,9 @@ impl Changes {
             .filter_map(|path| path.strip_prefix(&self.root).ok());
         inside
             .filter(|path| path.components().count() > 1 || *path == Path::new(BOOK_TOML))
-            .find(|path| !is_ignored(path))
+            .filter(|path| !is_ignored(path))
             .map(Path::to_path_buf)
+            .collect()
     }
 }
 

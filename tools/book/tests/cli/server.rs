@@ -177,6 +177,7 @@ fn a_change_that_breaks_the_book_is_reported_and_no_old_page_is_served() {
     let log = std::fs::File::create(book.path("log")).unwrap();
     let server = Server::of(book.command(&[]).stderr(log));
     let wait_for = |text| harness::poll::blocking::until(text, || book.read("log").find(text));
+    book.write("book/data/editors-probe", "");
     std::fs::remove_file(book.path("book/data/word.txt")).unwrap();
     wait_for("page.md:3");
     book.write(
