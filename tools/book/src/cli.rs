@@ -37,8 +37,8 @@ pub(crate) enum Command {
     /// Builds the book and serves it on this computer, until Ctrl-C
     ///
     /// The page in the browser reloads itself whenever a page, a chapter's code or
-    /// book.toml changes. From then on, each page is built when you open it. Restart this command to
-    /// search in new text.
+    /// book.toml changes. From then on, each page is built when you open it. Restart this command
+    /// to search in new text.
     Serve(ServeOptions),
 
     /// Builds the book and prints its location

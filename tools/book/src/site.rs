@@ -73,7 +73,7 @@ pub(crate) fn load_config(root: &Path, audience: Audience<'_>) -> Result<Config>
         config.build.build_dir = "target/book-draft".into();
     }
     if audience != Audience::Published {
-        // A draft must ask for the same search index as the complete book. Nothing is cached anyway.
+        // A draft must ask for the same search index as the complete book.
         config.set("output.html.hash-files", false)?;
         config.set("output.html.site-url", "/")?;
     } else if let Some(address) = address(audience)? {

@@ -81,8 +81,11 @@ impl Builder {
             .pages
             .first()
             .filter(|_| file == Path::new("index.html")));
-        let needs_all_pages =
-            path == "/print.html" || file.extension().is_some_and(|it| it == "epub");
+        // `cargo book build` and `check` replace the complete book, and rename its index.
+        let is_index = path == "/searchindex.js";
+        let needs_all_pages = (is_index && !self.complete.join(&file).exists())
+            || path == "/print.html"
+            || file.extension().is_some_and(|it| it == "epub");
         if let Some(page) = page.map(|page| page.markdown.clone()) {
             self.open = Some(page.clone());
             let is_drafted = matches!(&self.draft, Some((_, pages)) if pages.contains(&page));
@@ -96,7 +99,7 @@ impl Builder {
             }
         }
         match &self.draft {
-            Some((folder, _)) if path != "/searchindex.js" => Some(folder),
+            Some((folder, _)) if !is_index => Some(folder),
             _ => Some(&self.complete),
         }
     }

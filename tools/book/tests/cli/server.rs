@@ -168,6 +168,11 @@ fn after_a_change_each_file_is_built_when_it_is_requested() {
     assert!(!book.read("target/book/other.html").contains("zebra"));
     assert_eq!(server.get("/print.html").matches("zebra").count(), 2);
     assert!(server.get("/searchindex.js").contains("zebra"));
+
+    book.write("book/src/word.txt", "kiwi");
+    next_build(&mut events);
+    book.run(&["build"]).assert_success();
+    assert!(server.get("/searchindex.js").contains("kiwi"));
 }
 
 #[test]
