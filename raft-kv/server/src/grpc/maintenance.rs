@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
+use tokio::time::{Instant, sleep};
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Request, Response, Status};
 
@@ -14,14 +15,19 @@ use crate::backup;
 use crate::errors;
 use crate::formats::ETCD_BACKUPS_SINCE_VERSION;
 use crate::limits::MAX_SCANS;
+use crate::member::origin::Origin;
 use crate::member::watchdog::{self, alarm, pages, space};
 use crate::member::{Member, blocking};
 use crate::proto::VERSION;
 use crate::proto::etcdserverpb as pb;
 use crate::proto::etcdserverpb::maintenance_server::Maintenance;
+use crate::state::access::Caller;
 
 /// How long a defragmentation waits for the newest entries.
 const CATCH_UP: Duration = Duration::from_secs(2);
+
+/// How often a backup that has to wait checks whether the member is cut off.
+const CUT_OFF_POLL: Duration = Duration::from_millis(50);
 
 /// The `Maintenance` service of a member.
 pub struct MaintenanceService {
@@ -42,6 +48,31 @@ impl MaintenanceService {
         let view = self.member.reader().view();
         view.map_err(|error| errors::from_io(&error))
     }
+}
+
+/// Waits until the member has had no sign of a leader for a whole request timeout.
+async fn cut_off(member: &Member) {
+    let mut last_sign = Instant::now();
+    while last_sign.elapsed() < member.config().request_timeout() {
+        sleep(CUT_OFF_POLL).await;
+        let status = member.node().status().await;
+        if status.is_none_or(|status| may_reach_leader(&status)) {
+            last_sign = Instant::now();
+        }
+    }
+}
+
+/// Whether the node has a leader, or is connected to a majority. The leader is then either part of
+/// that majority or about to be elected, even if a slow link delays its heartbeats.
+fn may_reach_leader(status: &raft_node::Status) -> bool {
+    let is_reachable = |id: &u64| status.reachable.contains(id);
+    // A voter forgets a silent leader when it campaigns, but a learner never does.
+    let is_voter = status.voters.contains(&status.id);
+    let reachable = status.voters.iter().filter(|id| is_reachable(id)).count();
+    status
+        .leader
+        .is_some_and(|id| is_voter || is_reachable(&id))
+        || 2 * reachable > status.voters.len()
 }
 
 #[tonic::async_trait]
@@ -204,16 +235,24 @@ impl Maintenance for MaintenanceService {
     ) -> Result<Response<Self::SnapshotStream>, Status> {
         let member = self.member.for_request(&request);
         let slot = watchdog::admit(&member.watchdog().backups, "backups").await?;
-        // A backup matters most when the majority is lost. Without a leader, wait only for an election.
-        let limit = match *member.leader().borrow() {
-            Some(_) => member.config().request_timeout(),
-            None => member.config().election_timeout.saturating_mul(3),
+        let failing = member.clone();
+        let on_failure = move |status: &Status| {
+            let failures = &failing.watchdog().failed_backups;
+            failures.fetch_add(1, Ordering::Relaxed);
+            tracing::warn!("a backup has failed: {}", status.message());
         };
-        if tokio::time::timeout(limit, member.node().catch_up()).await != Ok(Ok(())) {
-            tracing::warn!(
-                "this member cannot catch up with a majority, so its backup may be behind"
-            );
-        }
+        // One attempt would end before a member has noticed that it is cut off.
+        let catching_up = async {
+            match member.node().catch_up().await {
+                Ok(()) => Ok(()),
+                Err(_) => member.node().catch_up().await.map_err(errors::from_node),
+            }
+        };
+        // A backup matters most when the majority is lost.
+        let is_local = tokio::select! {
+            caught_up = catching_up => caught_up.inspect_err(&on_failure).map(|()| false)?,
+            () = cut_off(&member) => true,
+        };
         let source = member.node().read_stale(|state| {
             let revision = state.reader().view()?.revision();
             let locked_out = backup::users_locked_out_of_etcd(state);
@@ -221,9 +260,20 @@ impl Maintenance for MaintenanceService {
         });
         let source = source.await.map_err(errors::from_node)?;
         let (source, revision, locked_out) = source.map_err(|error| errors::from_io(&error))?;
-        // The image contains password hashes. So check again whether the client needs a token:
-        // authentication may have been enabled since the request was accepted.
+        // The image contains password hashes, and the permissions may have changed since the
+        // request was accepted.
         member.recheck_auth()?;
+        if let Origin::User(login) = member.origin() {
+            Caller::with(member.access(), Some(login.clone()))?.must_be_root()?;
+        }
+        if is_local {
+            if member.may_have_outdated_users() {
+                return Err(errors::no_leader());
+            }
+            let local = &member.watchdog().local_backups;
+            local.fetch_add(1, Ordering::Relaxed);
+            tracing::warn!("this member can reach no leader, so its backup may be behind");
+        }
         let version = member.cluster_version();
         if version >= ETCD_BACKUPS_SINCE_VERSION && !locked_out.is_empty() {
             tracing::info!(
@@ -237,11 +287,6 @@ impl Maintenance for MaintenanceService {
             backup.write(client)
         };
         let header = member.header(revision);
-        let on_failure = move |status: &Status| {
-            let failures = &member.watchdog().failed_backups;
-            failures.fetch_add(1, Ordering::Relaxed);
-            tracing::warn!("a backup has failed: {}", status.message());
-        };
         Ok(Response::new(transfer::start(header, write, on_failure)))
     }
 

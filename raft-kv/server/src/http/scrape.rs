@@ -99,6 +99,7 @@ fn sample_watchdog(scrape: &mut Scrape, member: &Member) {
         catalog::BACKUP_FAILURES,
         watchdog.failed_backups.load(Relaxed),
     );
+    scrape.set(catalog::LOCAL_BACKUPS, watchdog.local_backups.load(Relaxed));
     let active = alarm::reported(member);
     let own = [AlarmType::Nospace, AlarmType::Corrupt].map(|kind| alarm::of(member, kind));
     let inactive = own.iter().filter(|alarm| !active.contains(alarm));

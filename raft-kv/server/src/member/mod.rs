@@ -266,9 +266,14 @@ impl Member {
         self.recheck_auth()
     }
 
-    /// Whether [`catch_up`](Member::catch_up) has succeeded since this member started.
-    pub(crate) fn has_caught_up(&self) -> bool {
-        self.shared.has_caught_up.load(Ordering::Acquire)
+    /// Whether this member may have lost or missed a change of permissions while it was down.
+    ///
+    /// A crash can lose the knowledge that the last entries of the log are committed, and one of
+    /// them may enable authentication or delete a user. That cannot happen without users: a change
+    /// is proposed only after the previous one is committed, and the log stores the commit index
+    /// with each new entry. So a cluster without users serves local reads right after a start.
+    pub(crate) fn may_have_outdated_users(&self) -> bool {
+        !self.shared.has_caught_up.load(Ordering::Acquire) && self.access().has_users()
     }
 
     /// Refuses the current request if it was accepted without a token and this member has since

@@ -142,6 +142,8 @@ catalog! {
         "How often this member has hashed its data to compare it with the others."
     BACKUP_FAILURES: counter raft_kv_backup_failures_total
         "The number of backups that met an error or a stalled client."
+    LOCAL_BACKUPS: counter raft_kv_local_backups_total
+        "The number of backups that may lack writes, because the member could reach no leader."
     BACKGROUND_FAILURES: counter raft_kv_background_failures_total { work }
         "How often work has failed that the member can postpone, such as a snapshot."
     CERTIFICATE_EXPIRY: gauge raft_kv_certificate_expiry_timestamp_seconds { port }

@@ -78,7 +78,7 @@ impl Auth {
 
     /// Returns the sender and the sender's permissions as this member knows them.
     fn known_caller(&self, credentials: &Credentials) -> Result<Caller, Status> {
-        if self.may_be_outdated() {
+        if self.member.may_have_outdated_users() {
             return Err(errors::no_leader());
         }
         credentials.identify(&self.member, self.member.access())
@@ -95,7 +95,9 @@ impl Auth {
     async fn prepare_for(&self, credentials: &Credentials) -> Result<(), Status> {
         // The first login creates the key. It may have happened at another member a moment ago.
         let has_token = matches!(credentials, Credentials::Token(_));
-        if self.may_be_outdated() || (has_token && self.lacks_key(&self.member.access())) {
+        if self.member.may_have_outdated_users()
+            || (has_token && self.lacks_key(&self.member.access()))
+        {
             self.member.catch_up().await?;
         }
         Ok(())
@@ -106,16 +108,6 @@ impl Auth {
         access.enabled
             && self.member.tokens().signer.get().is_none()
             && token::key(access, self.member.cluster_version()).is_none()
-    }
-
-    /// Whether this member may have lost or missed a change of permissions while it was down.
-    ///
-    /// A crash can lose the knowledge that the last entries of the log are committed, and one of
-    /// them may enable authentication or delete a user. That cannot happen without users: a change
-    /// is proposed only after the previous one is committed, and the log stores the commit index
-    /// with each new entry. So a cluster without users serves local reads right after a start.
-    fn may_be_outdated(&self) -> bool {
-        !self.member.has_caught_up() && self.member.access().has_users()
     }
 
     /// Repeats `check` if the users or roles have changed since `caller` was identified. Call it

@@ -79,6 +79,7 @@ pub struct Watchdog {
     pub(crate) backups: Arc<Semaphore>,
     pub(crate) scans: Arc<Semaphore>,
     pub(crate) failed_backups: AtomicU64,
+    pub(crate) local_backups: AtomicU64,
     pub(crate) hashes: AtomicU64,
 }
 
@@ -95,6 +96,7 @@ impl Default for Watchdog {
             backups: Arc::new(Semaphore::new(MAX_BACKUPS)),
             scans: Arc::new(Semaphore::new(MAX_SCANS as usize)),
             failed_backups: AtomicU64::new(0),
+            local_backups: AtomicU64::new(0),
             hashes: AtomicU64::new(0),
         }
     }

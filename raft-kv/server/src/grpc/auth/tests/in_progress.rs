@@ -418,3 +418,24 @@ fn a_snapshot_publishes_its_permissions_before_its_keys() {
         .expect("no panic")
         .expect("the image is valid");
 }
+
+#[tokio::test]
+async fn a_backup_is_refused_if_its_sender_is_no_longer_root() {
+    use crate::grpc::maintenance::MaintenanceService;
+    use crate::proto::etcdserverpb::SnapshotRequest;
+    use crate::proto::etcdserverpb::maintenance_server::Maintenance;
+
+    let setup = Setup::new().await;
+    let service = MaintenanceService::new(setup.member.clone(), "unused");
+    // Without a guard, the service gets a request that an outdated member has accepted.
+    for (token, expected) in [
+        (&setup.root, Code::Ok),
+        (&setup.user, Code::PermissionDenied),
+    ] {
+        let request = with_token(SnapshotRequest {}, token);
+        let caller = setup.auth.local_caller(request.metadata());
+        let request = sent_by(&caller.expect("the token is valid"), request);
+        assert_eq!(code(service.snapshot(request).await), expected);
+    }
+    setup.member.node().stop().await;
+}
