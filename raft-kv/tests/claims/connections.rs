@@ -352,3 +352,35 @@ async fn the_limits_on_requests_and_calls_leave_a_warning_and_a_metric() {
     member.logged("limit of 16384 open calls").await;
     assert!(times_reached(&member, "streams").await > 0.0);
 }
+
+#[tokio::test]
+async fn base64_may_have_line_breaks_wherever_the_gateway_decodes_it() {
+    let sandbox = Sandbox::new();
+    let member = started(&sandbox).await;
+    let post = async |path: &str, body: &str| {
+        let request = format!("POST /v3/{path}");
+        let answer = http(&member.connections, &member.client, &request, body).await;
+        let (status, answer) = answer.unwrap();
+        assert_eq!(status, 200, "{body}: {answer}");
+        answer
+    };
+    post(
+        "kv/put",
+        r#"{"key": "YQ==\n", "value": "YWFh\r\nYW\u000aFh\n"}"#,
+    )
+    .await;
+    let txn = r#"{"compare": [{"target": "VALUE", "key": "YQ==\n", "value": "YWFh\nYWFh"}],
+        "success": [{"requestRange": {"key": "YQ==\n", "range_end": "Yg==\r\n"}}]}"#;
+    assert!(post("kv/txn", txn).await.contains(r#""value":"YWFhYWFh""#));
+
+    let mut watch = TcpStream::connect(&member.client).await.unwrap();
+    let body = r#"{"create_request": {"key": "YQ==\n"}}"#.repeat(2);
+    let head = format!("POST /v3/watch HTTP/1.0\r\ncontent-length: {}", body.len());
+    let request = format!("{head}\r\n\r\n{body}");
+    watch.write_all(request.as_bytes()).await.unwrap();
+    let mut answers = Vec::new();
+    while String::from_utf8_lossy(&answers).matches("created").count() < 2 {
+        let read = timeout(harness::TIMEOUT, watch.read_buf(&mut answers)).await;
+        assert_ne!(read.unwrap().unwrap(), 0);
+    }
+}

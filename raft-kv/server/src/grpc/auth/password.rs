@@ -50,7 +50,7 @@ pub(super) fn decode_hash(encoded: &str, cluster_version: u32) -> Result<String,
              password instead"
         )));
     }
-    let hash = STANDARD.decode(encoded).ok();
+    let hash = STANDARD.decode(encoded.replace(['\r', '\n'], "")).ok();
     let hash = hash.and_then(|hash| String::from_utf8(hash).ok());
     hash.filter(|hash| Scheme::of(hash) == Scheme::Bcrypt)
         .ok_or_else(|| {
@@ -142,6 +142,8 @@ mod tests {
     fn only_an_affordable_bcrypt_hash_is_accepted_from_a_client() {
         let hash = new_hash("secret", 3, 5).unwrap();
         assert_eq!(decode_hash(&STANDARD.encode(&hash), 3).unwrap(), hash);
+        let wrapped = STANDARD.encode(&hash) + "\r\n";
+        assert_eq!(decode_hash(&wrapped, 3).unwrap(), hash);
         assert!(decode_hash(&STANDARD.encode(&hash), 2).is_err());
         let costly = hash.replace("$05$", "$31$");
         for wrong in [&costly, &hash[..59], &new_hash("", 2, 4).unwrap(), "é", "!"] {

@@ -11,6 +11,8 @@ use prost::encoding::{DecodeContext, decode_key, skip_field};
 use prost_reflect::{
     DeserializeOptions, DynamicMessage, Kind, MessageDescriptor, SerializeOptions,
 };
+use serde::Deserialize;
+use serde_json::{Deserializer, Value};
 use tokio::sync::Semaphore;
 use tokio_stream::Stream;
 use tonic::{Code, Status};
@@ -151,14 +153,44 @@ fn split_field(message: &mut Bytes) -> Result<(u32, Bytes), prost::DecodeError> 
     Ok((number, message.split_to(length)))
 }
 
-/// Reads the next message. Field names may be as in the `.proto` files or in camel case, and
-/// integers may be numbers or strings. As in etcd, unknown fields are ignored.
+/// Reads the first message in `json`, and returns it with its length in bytes. Field names may be as
+/// in the `.proto` files or in camel case, and integers may be numbers or strings. As in etcd,
+/// unknown fields and line breaks in base64 are ignored.
 pub(super) fn from_json(
-    descriptor: MessageDescriptor,
-    from: &mut serde_json::Deserializer<serde_json::de::SliceRead<'_>>,
-) -> Result<DynamicMessage, serde_json::Error> {
+    descriptor: &MessageDescriptor,
+    json: &[u8],
+) -> Result<(DynamicMessage, usize), serde_json::Error> {
     let options = DeserializeOptions::new().deny_unknown_fields(false);
-    DynamicMessage::deserialize_with_options(descriptor, from, &options)
+    let mut from = Deserializer::from_slice(json);
+    let read = DynamicMessage::deserialize_with_options(descriptor.clone(), &mut from, &options);
+    let message = match read {
+        // JSON escapes line breaks. Other requests are spared the detour through a `Value`.
+        Err(error) if error.is_data() && json.contains(&b'\\') => {
+            from = Deserializer::from_slice(json);
+            let mut value = Value::deserialize(&mut from)?;
+            remove_line_breaks(&Kind::Message(descriptor.clone()), &mut value);
+            DynamicMessage::deserialize_with_options(descriptor.clone(), value, &options)?
+        }
+        read => read?,
+    };
+    Ok((message, from.into_iter::<Value>().byte_offset()))
+}
+
+/// Removes the line breaks from all base64 in `value`. Text, such as a password, keeps them.
+fn remove_line_breaks(kind: &Kind, value: &mut Value) {
+    match (kind, value) {
+        (Kind::Bytes, Value::String(text)) => text.retain(|it| !matches!(it, '\r' | '\n')),
+        (_, Value::Array(list)) => list.iter_mut().for_each(|it| remove_line_breaks(kind, it)),
+        (Kind::Message(message), Value::Object(fields)) => {
+            for (name, value) in fields {
+                let field = message.get_field_by_json_name(name);
+                if let Some(field) = field.or_else(|| message.get_field_by_name(name)) {
+                    remove_line_breaks(&field.kind(), value);
+                }
+            }
+        }
+        _ => {}
+    }
 }
 
 /// Writes a message with the field names of the `.proto` files. Omits fields with default values.

@@ -3,7 +3,6 @@
 use axum::body::{Body, Bytes, to_bytes};
 use http_body_util::{BodyExt, LengthLimitError};
 use prost_reflect::{DynamicMessage, MessageDescriptor};
-use serde_json::Deserializer;
 use tokio::sync::mpsc;
 use tokio_stream::Stream;
 use tokio_stream::wrappers::ReceiverStream;
@@ -35,8 +34,7 @@ pub(super) async fn only_request(
     if body.trim_ascii().is_empty() {
         return Ok(DynamicMessage::new(descriptor));
     }
-    let mut json = Deserializer::from_slice(&body);
-    let message = from_json(descriptor, &mut json);
+    let message = from_json(&descriptor, &body).map(|(message, _)| message);
     message.map_err(|error| Status::invalid_argument(error.to_string()))
 }
 
@@ -81,12 +79,8 @@ async fn next(
 ) -> Result<Option<DynamicMessage>, Status> {
     loop {
         if !buffer.trim_ascii().is_empty() {
-            let mut json = Deserializer::from_slice(buffer);
-            match from_json(descriptor.clone(), &mut json) {
-                Ok(message) => {
-                    let rest = json.into_iter::<serde_json::Value>();
-                    let read = rest.byte_offset();
-                    drop(rest);
+            match from_json(descriptor, buffer) {
+                Ok((message, read)) => {
                     buffer.drain(..read);
                     return Ok(Some(message));
                 }
