@@ -13,6 +13,7 @@ use hyper::service::service_fn;
 use hyper::{Request, Response};
 use hyper_util::rt::{TokioExecutor, TokioIo, TokioTimer};
 use hyper_util::server::conn::auto;
+use socket2::{SockRef, TcpKeepalive};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, join};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, watch};
@@ -20,6 +21,7 @@ use tokio::time::{sleep, timeout};
 
 use super::batched::Batched;
 use super::h2_authority::AuthorityRewriter;
+use super::header_timer::HeaderTimer;
 use crate::grpc::auth::CertificateName;
 use crate::limit_log;
 use crate::limits::{MAX_CONNECTIONS, MAX_HTTP1_HEADERS, MAX_STREAMS};
@@ -50,7 +52,8 @@ impl<S: AsyncRead + AsyncWrite + Send + Unpin> Stream for S {}
 pub(crate) trait Accept {
     type Stream;
 
-    fn next(&self) -> impl Future<Output = io::Result<Self::Stream>> + Send;
+    /// `silence` is [`Limits::silence`].
+    fn next(&self, silence: Duration) -> impl Future<Output = io::Result<Self::Stream>> + Send;
 
     /// For log messages.
     fn name(&self) -> String;
@@ -59,11 +62,18 @@ pub(crate) trait Accept {
 impl Accept for TcpListener {
     type Stream = TcpStream;
 
-    async fn next(&self) -> io::Result<TcpStream> {
+    async fn next(&self, silence: Duration) -> io::Result<TcpStream> {
         let (stream, _) = self.accept().await?;
         // Disable Nagle's algorithm: the server writes whole messages, so the operating system need
         // not wait for more data before sending.
         let _ = stream.set_nodelay(true);
+        // HTTP/1.1 has no pings, so only TCP notices that a client's machine has vanished.
+        let (socket, pause) = (SockRef::from(&stream), silence.max(Duration::from_secs(1)));
+        let probes = TcpKeepalive::new().with_time(pause).with_interval(pause);
+        let _ = socket.set_tcp_keepalive(&probes);
+        // TCP sends no probes while data is unacknowledged, such as the events of a watch.
+        #[cfg(target_os = "linux")]
+        let _ = socket.set_tcp_user_timeout(Some(pause.saturating_mul(4)));
         Ok(stream)
     }
 
@@ -80,10 +90,12 @@ pub struct Limits {
     pub connections: u32,
     /// The maximum number of open calls on each connection. Clients queue any further calls.
     pub streams: u32,
-    /// How long a client may take to send the headers of an HTTP/1.1 request.
+    /// How long a client may take to send the headers of an HTTP/1.1 request. Between requests,
+    /// a connection may be idle for longer, unless the listener is at its limit of connections.
     pub headers: Duration,
     /// How long an HTTP/2 client may be silent before the server pings it. The client then has the
-    /// same amount of time to answer the ping.
+    /// same amount of time to answer the ping. TCP probes every client at this interval too. On
+    /// Linux, it closes a connection that has accepted neither probes nor data for four intervals.
     pub silence: Duration,
     /// How long the calls that are in progress may take when the server stops.
     pub last_calls: Duration,
@@ -152,10 +164,11 @@ pub(crate) async fn serve_named<L: Accept, O, R, W, F>(
     let (is_open, ended) = watch::channel(());
     let accept = async {
         while let Some(place) = free_place(&places, &listener, limits.connections).await {
-            match listener.next().await {
+            match listener.next(limits.silence).await {
                 Ok(stream) => {
+                    let (places, ended) = (Arc::clone(&places), ended.clone());
                     let connection =
-                        connection(open(stream), answer.clone(), limits, ended.clone());
+                        connection(open(stream), answer.clone(), limits, places, ended);
                     tokio::spawn(async {
                         if let Err(error) = connection.await {
                             tracing::debug!("a client's connection ended: {error}");
@@ -244,6 +257,7 @@ async fn connection<R, W, F>(
     opening: impl Future<Output = io::Result<((R, W), Option<CertificateName>)>>,
     answer: impl Fn(Request<Body>) -> F + Clone + Send + Sync + 'static,
     limits: Limits,
+    places: Arc<Semaphore>,
     mut ended: watch::Receiver<()>,
 ) -> Result<(), Box<dyn std::error::Error + Send + Sync>>
 where
@@ -259,9 +273,16 @@ where
         opened = timeout(limits.headers, opening) => opened??,
         _ = ended.changed() => return Ok(()),
     };
+    let is_http2 = begin == PREFACE;
+    let read = if is_http2 {
+        AuthorityRewriter::new(read)
+    } else {
+        AuthorityRewriter::unchanged(read)
+    };
+    let (header_timer, read) = HeaderTimer::new(Cursor::new(begin).chain(read), places);
     let mut http = auto::Builder::new(TokioExecutor::new());
     http.http1()
-        .timer(TokioTimer::new())
+        .timer(header_timer)
         .header_read_timeout(limits.headers)
         // Otherwise, `hyper` copies each answer to a buffer that never shrinks.
         .writev(true)
@@ -277,10 +298,10 @@ where
         // cancellations count as an attack and close the connection, with all its watches.
         .max_pending_accept_reset_streams(limits.streams as usize)
         .max_local_error_reset_streams(limits.streams as usize);
-    let (http, read) = if begin == PREFACE {
-        (http.http2_only(), AuthorityRewriter::new(read))
+    let http = if is_http2 {
+        http.http2_only()
     } else {
-        (http.http1_only(), AuthorityRewriter::unchanged(read))
+        http.http1_only()
     };
     let open = OpenCalls {
         calls: Arc::default(),
@@ -293,7 +314,7 @@ where
         open.count(answer(request.map(Body::new)))
     });
     let write = Batched::new(write);
-    let stream = TokioIo::new(join(Cursor::new(begin).chain(read), write.clone()));
+    let stream = TokioIo::new(join(read, write.clone()));
     let mut connection = pin!(http.serve_connection(stream, service));
     tokio::select! {
         result = write.drive(connection.as_mut()) => return result?,
@@ -458,6 +479,69 @@ mod tests {
                 .expect("the server reads");
             closes(client).await;
         }
+    }
+
+    async fn ask(client: &mut TcpStream) {
+        let sent = client.write_all(b"GET / HTTP/1.1\r\nhost: a\r\n\r\n").await;
+        sent.expect("the server reads");
+        let mut answer = Vec::new();
+        while !answer.ends_with(b"HTTP/1.1") && !answer.ends_with(b"\r\n0\r\n\r\n") {
+            let read = timeout(Duration::from_secs(10), client.read_buf(&mut answer)).await;
+            assert!(matches!(read, Ok(Ok(1..))), "{read:?}");
+        }
+    }
+
+    #[tokio::test]
+    async fn an_idle_connection_stays_open_until_its_next_request_is_too_slow() {
+        let limits = Limits {
+            headers: Duration::from_millis(300),
+            ..Limits::default()
+        };
+        let (address, _stop, _serving) = start(limits).await;
+        let connect = async || TcpStream::connect(&address).await.expect("it accepts");
+        let mut pooled = connect().await;
+        ask(&mut pooled).await;
+        // Each silent client lasts as long as the limit.
+        for _ in 0..2 {
+            closes(connect().await).await;
+        }
+        ask(&mut pooled).await;
+        let trickle = async {
+            while pooled.write_all(b"G").await.is_ok() {
+                sleep(limits.headers / 10).await;
+            }
+        };
+        let closed = timeout(Duration::from_secs(10), trickle).await;
+        closed.expect("the server closes the connection");
+    }
+
+    #[tokio::test]
+    async fn an_idle_connection_makes_room_at_the_limit() {
+        let limits = Limits {
+            connections: 1,
+            headers: Duration::from_millis(300),
+            ..Limits::default()
+        };
+        let (address, _stop, _serving) = start(limits).await;
+        let mut clients = Vec::new();
+        for _ in 0..2 {
+            let mut client = TcpStream::connect(&address).await.expect("it accepts");
+            ask(&mut client).await;
+            clients.push(client);
+        }
+    }
+
+    #[cfg(target_os = "linux")]
+    #[tokio::test]
+    async fn the_system_closes_the_connection_of_a_client_that_has_vanished() -> io::Result<()> {
+        let listener = TcpListener::bind("127.0.0.1:0").await?;
+        let _client = TcpStream::connect(listener.local_addr()?).await?;
+        let stream = listener.next(Limits::default().silence).await?;
+        let socket = SockRef::from(&stream);
+        assert!(socket.keepalive()?);
+        assert_eq!(socket.tcp_keepalive_time()?, Duration::from_secs(30));
+        assert_eq!(socket.tcp_user_timeout()?, Some(Duration::from_secs(120)));
+        Ok(())
     }
 
     #[tokio::test]

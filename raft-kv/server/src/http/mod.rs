@@ -5,6 +5,7 @@
 mod batched;
 pub mod gateway;
 mod h2_authority;
+mod header_timer;
 mod health;
 pub mod listener;
 mod requests;

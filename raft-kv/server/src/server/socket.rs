@@ -7,17 +7,18 @@ pub(super) use unix::Socket;
 
 #[cfg(unix)]
 mod unix {
-    use std::os::unix::fs::FileTypeExt;
+    use std::os::unix::fs::{FileTypeExt, MetadataExt};
     use std::os::unix::net::UnixStream;
     use std::path::{Path, PathBuf};
+    use std::time::Duration;
     use std::{fs, io};
 
     use tokio::net::UnixListener;
 
     use crate::http::listener::{Accept, Stream};
 
-    /// A listener that deletes its file when it is dropped.
-    pub(in crate::server) struct Socket(UnixListener, PathBuf);
+    /// A listener that deletes its file when it is dropped, unless the path has another inode by then.
+    pub(in crate::server) struct Socket(UnixListener, PathBuf, u64);
 
     impl Socket {
         /// Replaces a socket that a crash has left behind, but no other file.
@@ -28,20 +29,24 @@ mod unix {
             {
                 fs::remove_file(path)?;
             }
-            Ok(Socket(UnixListener::bind(path)?, path.to_owned()))
+            let listener = UnixListener::bind(path)?;
+            let inode = fs::symlink_metadata(path)?.ino();
+            Ok(Socket(listener, path.to_owned(), inode))
         }
     }
 
     impl Drop for Socket {
         fn drop(&mut self) {
-            let _ = fs::remove_file(&self.1);
+            if fs::symlink_metadata(&self.1).is_ok_and(|file| file.ino() == self.2) {
+                let _ = fs::remove_file(&self.1);
+            }
         }
     }
 
     impl Accept for Socket {
         type Stream = Box<dyn Stream>;
 
-        async fn next(&self) -> io::Result<Self::Stream> {
+        async fn next(&self, _: Duration) -> io::Result<Self::Stream> {
             Ok(Box::new(self.0.accept().await?.0))
         }
 
@@ -55,6 +60,7 @@ mod unix {
 mod elsewhere {
     use std::io;
     use std::path::Path;
+    use std::time::Duration;
 
     use crate::http::listener::{Accept, Stream};
 
@@ -69,7 +75,7 @@ mod elsewhere {
     impl Accept for Socket {
         type Stream = Box<dyn Stream>;
 
-        async fn next(&self) -> io::Result<Self::Stream> {
+        async fn next(&self, _: Duration) -> io::Result<Self::Stream> {
             match *self {}
         }
 
