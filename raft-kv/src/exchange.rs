@@ -5,11 +5,14 @@
 //!
 //! | subdirectory | contents |
 //! |---|---|
-//! | `NAME.tmp` | a new member, while it is built |
+//! | `NAME.tmp` | a new member, while it is built, and the file [`MARKER`]. It is deleted last |
 //! | `NAME.new` | the complete new member. It counts only once the old `member` is gone |
 //! | `NAME.out` | the files of a flat directory, while they are set aside |
 //! | `NAME.in` | the files of a flat directory, while they are collected to become `member` |
 //! | `before-NAME`, `before-NAME-2`, … | a replaced member. It may be the last copy of acknowledged writes, so only the operator deletes it |
+//!
+//! The operator may have chosen the same names. So a name is never enough to delete or move a
+//! directory: without other evidence that an exchange has created it, it only gets a warning.
 
 use std::fs::{self, File};
 use std::io;
@@ -20,6 +23,12 @@ use raft_kv_server::member::Member;
 use raft_node::store::layout::{self, IDENTITY};
 
 use crate::system::create_private;
+
+/// An empty file that shows that `NAME.tmp` is ours.
+const MARKER: &str = "created-by-raft-kv";
+
+/// What to do with a directory that has the name of a stage.
+const UNKNOWN: &str = "It may be yours, or left by an interrupted step. Move it elsewhere, or delete it if you do not need it";
 
 /// One reason to put a member in place.
 #[derive(PartialEq)]
@@ -37,9 +46,21 @@ const UPGRADE: Exchange = Exchange("upgrade");
 /// Finishes what a crash has interrupted, and a move that [`plan_move`] has planned.
 pub(crate) fn finish(data: &Path) -> io::Result<()> {
     let _busy = lock(data)?;
-    [FORCE, RESTORE, UPGRADE]
-        .iter()
-        .try_for_each(|exchange| exchange.finish(data))
+    let exchanges = [FORCE, RESTORE, UPGRADE];
+    exchanges.iter().try_for_each(|it| it.finish(data))?;
+    let stages = exchanges.iter().flat_map(|it| it.stages(data));
+    for stage in stages.filter(|it| it.is_dir()) {
+        let has_other_member = data.join("member").exists() || data.join(IDENTITY).exists();
+        if is_member(&stage) && !has_other_member {
+            return Err(io::Error::other(format!(
+                "{} may be this member's data, left by an interrupted step. Rename it to `member` \
+                 to use it, or move it elsewhere to start empty",
+                stage.display()
+            )));
+        }
+        tracing::warn!("ignoring {}. {UNKNOWN}", stage.display());
+    }
+    Ok(())
 }
 
 /// Plans to move the files of a flat directory, if the cluster's version rules out a rollback. They
@@ -63,7 +84,7 @@ pub(crate) async fn await_move(data: &Path, member: &Member) -> std::convert::In
         let _ = member.node().wait_for(has_risen).await;
         plan_move(data, member);
     }
-    if data.join(IDENTITY).exists() && UPGRADE.stage(data, "in").exists() {
+    if UPGRADE.is_moving(data) {
         tracing::info!("the next restart moves the files into the subdirectory `member`");
     }
     std::future::pending().await
@@ -72,6 +93,10 @@ pub(crate) async fn await_move(data: &Path, member: &Member) -> std::convert::In
 impl Exchange {
     fn stage(&self, data: &Path, extension: &str) -> PathBuf {
         data.join(self.0).with_extension(extension)
+    }
+
+    fn stages(&self, data: &Path) -> [PathBuf; 4] {
+        ["tmp", "new", "out", "in"].map(|it| self.stage(data, it))
     }
 
     /// Puts the member that `build` creates in place. `build` gets the directory for its files, and
@@ -86,18 +111,18 @@ impl Exchange {
         if member.is_symlink() {
             return Err(cannot_replace());
         }
-        for stage in ["tmp", "new"].map(|it| self.stage(data, it)) {
-            if stage.exists() && !is_stage(&stage) {
-                return Err(io::Error::other(format!(
-                    "{} is in the way",
-                    stage.display()
-                )));
-            }
+        self.finish(data)?;
+        // A crash can leave `work` empty, before it has its marker.
+        let is_in_the_way = |it: &&PathBuf| it.exists() && !(**it == work && is_empty(it));
+        if let Some(stage) = self.stages(data).iter().find(is_in_the_way) {
+            let why = format!("{} is in the way. {UNKNOWN}", stage.display());
+            return Err(io::Error::other(why));
         }
-        remove_if_there(&work)?;
         let [new, scratch, old] = ["new", "scratch", "old"].map(|name| work.join(name));
         let exchange = || {
-            for directory in [&work, &scratch, &new, &new.join("snap")] {
+            create_private(&work)?;
+            File::create(work.join(MARKER))?;
+            for directory in [&scratch, &new, &new.join("snap")] {
                 create_private(directory)?;
             }
             let result = build(&new, &scratch)?;
@@ -105,46 +130,79 @@ impl Exchange {
                 return rename(&new, &member).map(|()| result);
             }
             rename(&new, &self.stage(data, "new"))?;
-            if *self == RESTORE {
+            if *self == RESTORE && has_only_etcdutls_files(&member) {
                 // This is what `etcdutl` has written, and the new member has the same data.
                 rename(&member, &old)?;
             } else if member.exists() {
                 self.set_aside(data, &member)?;
             }
-            self.finish(data).map(|()| result)
+            Ok(result)
         };
         let result = exchange().map_err(|error| match error.kind() {
             io::ErrorKind::ResourceBusy => cannot_replace(),
             _ => error,
         });
-        let _ = fs::remove_dir_all(work);
-        result
+        let finished = self.finish(data);
+        let _ = fs::remove_dir(work);
+        result.and_then(|result| finished.map(|()| result))
     }
 
     /// Takes the remaining steps. This can be repeated after a crash.
     fn finish(&self, data: &Path) -> io::Result<()> {
-        let [work, new, old, moving] = ["tmp", "new", "out", "in"].map(|it| self.stage(data, it));
-        if is_stage(&new) && (is_stage(&old) || data.join(IDENTITY).exists()) {
+        let [work, new, old, moving] = self.stages(data);
+        // Older programs write no marker, but their `scratch` exists as long as `new` does.
+        let has_work =
+            work.join(MARKER).exists() || is_member(&new) && work.join("scratch").exists();
+        let is_forced = *self == FORCE && new.join(crate::force::MARKER).exists();
+        let has_new = is_member(&new) && (has_work || is_forced);
+        let is_moving = self.is_moving(data);
+        if has_new && (old.is_dir() || data.join(IDENTITY).exists()) {
             collect(data, &old)?;
         }
-        if is_stage(&old) {
+        if has_new && old.is_dir() || is_moving && *self != UPGRADE && is_member(&old) {
             self.set_aside(data, &old)?;
         }
         let member = data.join("member");
-        if is_stage(&moving) {
+        if is_moving {
             // An installer may have created an empty one.
             let _ = fs::remove_dir(&member);
         }
-        if member.symlink_metadata().is_ok() {
-            remove_if_there(&new)?;
-        } else if is_stage(&new) {
+        let has_member = member.symlink_metadata().is_ok();
+        if has_new && has_member {
+            fs::remove_dir_all(&new)?;
+        } else if has_new {
             rename(&new, &member)?;
-        } else if is_stage(&moving) {
+        } else if is_moving && !has_member {
             collect(data, &moving)?;
             rename(&moving, &member)?;
             tracing::info!("moved the member's files to {}", member.display());
         }
-        remove_if_there(&work)
+        if has_work {
+            fs::remove_dir_all(work)?;
+        }
+        Ok(())
+    }
+
+    /// Whether `NAME.in` and the flat directory share the files of one member.
+    fn is_moving(&self, data: &Path) -> bool {
+        let [.., old, moving] = self.stages(data);
+        let (is_flat, snap) = (data.join(IDENTITY).exists(), moving.join("snap"));
+        let has_identity = moving.join(IDENTITY).is_file();
+        if *self != UPGRADE {
+            // Programs of cluster version 4 set the old files aside, and then empty `NAME.in`.
+            let has_old = is_member(&old) || data.join(format!("before-{}", self.0)).is_dir();
+            let is_missing = |name: &str| moved_name(name).is_some() && !data.join(name).exists();
+            let is_own = |name: &str| ["snap", "lock"].contains(&name) || is_missing(name);
+            has_old
+                && (is_flat || has_identity)
+                && has_only(&moving, is_own)
+                && !is_member(&data.join("member"))
+        } else if is_flat {
+            // The identity moves first.
+            is_empty(&moving) || has_only(&moving, |name| name == "snap") && is_empty(&snap)
+        } else {
+            has_identity && (snap.is_dir() || data.join("store.redb").exists())
+        }
     }
 
     /// Gives the old files a name that no earlier exchange is using, and tells the operator.
@@ -175,21 +233,25 @@ fn collect(data: &Path, to: &Path) -> io::Result<()> {
     // Without the identity, no program starts from the files that are left.
     names.sort_by_key(|name| name != IDENTITY);
     for name in names.iter().filter_map(|name| name.to_str()) {
-        let new_name = match name {
-            "store.redb" => "snap/db",
-            "store.redb.checksums" => "snap/db.checksums",
-            "store.reserve" => "snap/db.reserve",
-            "store.restoring" => "snap/db.restoring",
-            IDENTITY | "reserve" | crate::force::MARKER | crate::address::SOURCE => name,
-            _ if name != "lock" && (layout::is_data(name) || layout::precedes_identity(name)) => {
-                name
-            }
-            _ => continue,
-        };
-        rename(&data.join(name), &to.join(new_name))?;
+        if let Some(moved) = moved_name(name) {
+            rename(&data.join(name), &to.join(moved))?;
+        }
     }
     let _ = fs::remove_file(data.join("lock"));
     Ok(())
+}
+
+/// The path in `member` for this file of a flat directory, or `None` if it stays behind.
+fn moved_name(name: &str) -> Option<&str> {
+    match name {
+        "store.redb" => Some("snap/db"),
+        "store.redb.checksums" => Some("snap/db.checksums"),
+        "store.reserve" => Some("snap/db.reserve"),
+        "store.restoring" => Some("snap/db.restoring"),
+        IDENTITY | "reserve" | crate::force::MARKER | crate::address::SOURCE => Some(name),
+        "lock" => None,
+        _ => (layout::is_data(name) || layout::precedes_identity(name)).then_some(name),
+    }
 }
 
 fn cannot_replace() -> io::Error {
@@ -216,33 +278,31 @@ fn rename(from: &Path, to: &Path) -> io::Result<()> {
     parents.try_for_each(sync)
 }
 
-/// Whether an exchange has left this directory. The operator may have chosen the same name.
-fn is_stage(directory: &Path) -> bool {
-    let is_ours = |name: &str| {
-        [
-            "new",
-            "scratch",
-            "old",
-            "snap",
-            "store.redb",
-            IDENTITY,
-            crate::force::MARKER,
-        ]
-        .contains(&name)
-            || layout::is_data(name)
-            || layout::precedes_identity(name)
-    };
-    directory.read_dir().is_ok_and(|files| {
-        let mut files = files.flatten().peekable();
-        files.peek().is_none() || files.any(|it| is_ours(&it.file_name().to_string_lossy()))
+fn is_member(directory: &Path) -> bool {
+    directory.join(IDENTITY).is_file() && layout::has_joined(directory)
+}
+
+fn has_only_etcdutls_files(member: &Path) -> bool {
+    let has_extension =
+        |name: &str, all: &[&str]| all.contains(&name.rsplit('.').next().unwrap_or(name));
+    has_only(member, |name| ["snap", "wal"].contains(&name))
+        && has_only(&member.join("snap"), |name| {
+            name == "db" || has_extension(name, &["snap"])
+        })
+        && has_only(&member.join("wal"), |name| {
+            has_extension(name, &["wal", "tmp"])
+        })
+}
+
+/// Whether the directory exists, and all names in it are expected.
+fn has_only(directory: &Path, is_expected: impl Fn(&str) -> bool) -> bool {
+    directory.read_dir().is_ok_and(|mut files| {
+        files.all(|file| file.is_ok_and(|it| is_expected(&it.file_name().to_string_lossy())))
     })
 }
 
-fn remove_if_there(directory: &Path) -> io::Result<()> {
-    if is_stage(directory) {
-        fs::remove_dir_all(directory)?;
-    }
-    Ok(())
+fn is_empty(directory: &Path) -> bool {
+    has_only(directory, |_| false)
 }
 
 pub(crate) fn sync(directory: &Path) -> io::Result<()> {

@@ -14,7 +14,7 @@ use raft_kv_server::proto::etcdserverpb::{HashKvRequest, SnapshotRequest};
 use tonic::Code;
 
 use crate::space::fill;
-use crate::support::{Member, PROGRAM, Sandbox, output, until};
+use crate::support::{Member, PROGRAM, Sandbox, output, start_all, until};
 
 /// Does what `etcdctl snapshot save` does.
 pub(crate) async fn snapshot(member: &Member) -> Vec<u8> {
@@ -314,23 +314,65 @@ async fn a_restore_that_runs_out_of_space_leaves_nothing_and_can_be_repeated() {
     }
     disk.release();
 
-    // This is what `kill -9` leaves.
+    // This is what `kill -9` leaves. Older programs wrote no marker.
     fs::create_dir_all(sandbox.path("disk/new/restore.tmp/new")).unwrap();
     fs::write(sandbox.path("disk/new/restore.tmp/new/snapshot.tmp"), "").unwrap();
+    let why = run("", restore).unwrap_err();
+    assert!(why.contains("restore.tmp is in the way"), "{why}");
+    fs::write(sandbox.path("disk/new/restore.tmp/created-by-raft-kv"), "").unwrap();
     run("", restore).unwrap();
     let new = sandbox.member("new", "--data-dir disk/new").await;
     assert_eq!(new.all_at(0).await.map(|all| all.count).ok(), Some(3));
 }
 
+const LOCAL_BACKUPS: &str = "raft_kv_local_backups_total";
+
 #[tokio::test]
-async fn a_member_without_a_majority_sends_a_backup() {
+async fn a_member_that_can_reach_no_leader_sends_its_own_data_and_counts_that() {
+    // Stopped processes keep their connections open, like machines that have lost power.
+    let lose_majority = async |signal| {
+        let sandbox = Sandbox::new();
+        let mut members = sandbox.listed("");
+        start_all(&mut members).await;
+        members[0].put("key", "value").await;
+        snapshot(&members[0]).await;
+        assert_eq!(members[0].metric(LOCAL_BACKUPS).await, Some(0.0));
+        members[1..].iter().for_each(|it| it.signal(signal));
+        fs::write(sandbox.path("backup"), snapshot(&members[0]).await).unwrap();
+        let report = sandbox.run("verify backup").unwrap();
+        assert!(report.contains("1 key"), "{report}");
+        members[0].logged("its backup may be behind").await;
+        assert_eq!(members[0].metric(LOCAL_BACKUPS).await, Some(1.0));
+    };
+    tokio::join!(lose_majority("KILL"), lose_majority("STOP"));
+}
+
+#[tokio::test]
+async fn a_member_that_is_behind_a_healthy_cluster_fails_the_backup() {
     let sandbox = Sandbox::new();
     let mut members = sandbox.listed("");
-    crate::support::start_all(&mut members).await;
-    members[0].put("key", "value").await;
-    members[1..].iter_mut().for_each(Member::kill);
-    std::fs::write(sandbox.path("backup"), snapshot(&members[0]).await).unwrap();
-    let report = sandbox.run("verify backup").unwrap();
-    assert!(report.contains("1 key"), "{report}");
-    members[0].logged("its backup may be behind").await;
+    start_all(&mut members).await;
+    let [a, _, c] = &mut members;
+    c.stop().await;
+    a.put("missed", "1").await;
+    // The member reaches the others, but they call it at its old port, so no heartbeat arrives.
+    let elsewhere = sandbox.plain("elsewhere", "");
+    let listen = |at| format!("--listen-peer-urls {at}");
+    let options = c.options.clone();
+    c.options = options.replace(&listen(&c.peer), &listen(&elsewhere.peer));
+    c.add_options(&format!("--initial-advertise-peer-urls {}", c.peer));
+    fs::remove_file(sandbox.path("c.log")).unwrap();
+    c.spawn();
+    c.logged("serving clients").await;
+    let mut client = MaintenanceClient::new(c.channel());
+    let refusal = client.snapshot(SnapshotRequest {}).await.unwrap_err();
+    assert_eq!(refusal.code(), Code::Unavailable);
+    assert_eq!(c.metric(LOCAL_BACKUPS).await, Some(0.0));
+    assert_eq!(c.metric("raft_kv_backup_failures_total").await, Some(1.0));
+
+    c.stop().await;
+    c.options = options;
+    c.start().await;
+    fs::write(sandbox.path("backup"), snapshot(c).await).unwrap();
+    assert!(sandbox.run("verify backup").unwrap().contains("1 key"));
 }

@@ -110,6 +110,63 @@ async fn the_files_of_the_operator_are_neither_taken_for_data_nor_moved() {
 }
 
 #[tokio::test]
+async fn a_folder_with_the_name_of_a_stage_is_reported_and_left_alone() {
+    for is_flat in [false, true] {
+        let sandbox = Sandbox::new();
+        let mut member = sandbox.plain("a", if is_flat { HOLD } else { "" });
+        member.start().await;
+        member.put("key", "value").await;
+        member.stop().await;
+        let stages = "$(for n in restore upgrade force-new-cluster; do echo $n.tmp $n.new $n.out $n.in; done)";
+        let list = format!("cd a.etcd; find {stages} | sort");
+        for fill in [
+            "mkdir new old scratch; touch new/notes",
+            "mkdir snap; touch snap/notes peers.txt",
+            "touch lock store.redb",
+        ] {
+            let make = format!("for s in {stages}; do rm -rf $s; mkdir $s; (cd $s; {fill}); done");
+            shell(
+                &sandbox,
+                &format!("(cd a.etcd; {make}); rm a.log; {list} > ../before"),
+            );
+            member.start().await;
+            assert_eq!(keys(&member).await, 1);
+            member.stop().await;
+            shell(&sandbox, &format!("{list} | cmp ../before"));
+            member.logged("ignoring a.etcd/restore.tmp").await;
+        }
+    }
+}
+
+#[tokio::test]
+async fn a_member_of_unknown_origin_is_neither_deleted_nor_used_nor_hidden() {
+    let sandbox = Sandbox::new();
+    let mut member = sandbox.plain("a", "");
+    member.start().await;
+    member.put("key", "value").await;
+    member.stop().await;
+    shell(&sandbox, "cp -R a.etcd/member a.etcd/restore.new");
+    member.start().await;
+    member.stop().await;
+    shell(
+        &sandbox,
+        "test -s a.etcd/restore.new/vote; rm -r a.etcd/member",
+    );
+    member.spawn();
+    assert!(!serves(&mut member).await);
+    member.logged("restore.new may be this member's data").await;
+
+    // This is what an interrupted conversion by an older program leaves.
+    shell(
+        &sandbox,
+        "cd a.etcd; mkdir -p restore.tmp/scratch restore.tmp/old",
+    );
+    member.start().await;
+    assert_eq!(keys(&member).await, 1);
+    assert_eq!(names(&sandbox.path("a.etcd")), ["member"]);
+}
+
+#[tokio::test]
 async fn a_copy_of_the_database_is_restored_with_a_warning_or_refused() {
     let sandbox = Sandbox::new();
     let mut member = sandbox.plain("a", "");
@@ -248,7 +305,7 @@ async fn a_forced_cluster_survives_an_interruption_at_any_step() {
     for (script, is_new) in [
         ("cp -R ../old member; cp -R ../new $f.new", false),
         (
-            "cp -R ../old before-$f; cp -R ../new $f.new; mkdir $f.tmp",
+            "cp -R ../old before-$f; cp -R ../new $f.new; mkdir -p $f.tmp/scratch",
             true,
         ),
         ("cp ../flat/* .; cp -R ../new $f.new", true),

@@ -357,6 +357,22 @@ async fn a_restored_subdirectory_replaces_the_member_once() {
 }
 
 #[tokio::test]
+async fn a_conversion_keeps_what_the_operator_has_added_to_the_restored_files() {
+    let Some(etcd) = Etcd::recent() else { return };
+    let first = etcd.start("first", None).await;
+    etcd.ctl(&first, "snapshot save first.db");
+    etcd.utl("snapshot restore first.db --data-dir a.etcd");
+    fs::write(etcd.sandbox.path("a.etcd/member/snap/db.bak"), "").unwrap();
+    let mut member = etcd.sandbox.plain("a", "");
+    member.start().await;
+    assert!(
+        etcd.sandbox
+            .path("a.etcd/before-restore/snap/db.bak")
+            .exists()
+    );
+}
+
+#[tokio::test]
 async fn a_restore_that_cannot_be_used_is_refused_with_its_cause() {
     let Some(etcd) = Etcd::recent() else { return };
     let mut member = etcd.sandbox.plain("a", "--max-cluster-version 4");
