@@ -6,6 +6,7 @@
 use std::fs;
 use std::net::{SocketAddr, ToSocketAddrs, UdpSocket};
 use std::path::Path;
+use std::time::Duration;
 
 use raft_kv_server::formats::member_directory;
 use raft_kv_server::member::Member;
@@ -16,6 +17,9 @@ use raft_node::address::is_wildcard;
 /// A file that says `listen` if the member last advertised the address at which it listened.
 /// Otherwise it says `advertise`, or has the address that `member update` has given to the member.
 pub(crate) const SOURCE: &str = "address-source.txt";
+
+/// How often a member that may listen at the wrong address checks its own.
+const RESOLVE_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The member's stored address, and the number of members.
 pub(crate) fn stored(data: &Path) -> Option<(String, usize)> {
@@ -62,13 +66,50 @@ pub(crate) fn choose(
 
 /// Whether `address` belongs to this machine, and is covered by `listen` unless that is empty.
 pub(crate) fn leads_to(address: &str, listen: &[String]) -> bool {
-    let resolve = |it: &str| it.to_socket_addrs().into_iter().flatten();
-    resolve(address).any(|to| {
+    on_this_machine(address).into_iter().any(|to| {
         let covers =
             |at: SocketAddr| at == to || at.ip().is_unspecified() && at.port() == to.port();
-        let is_covered = listen.is_empty() || listen.iter().flat_map(|it| resolve(it)).any(covers);
-        is_covered && UdpSocket::bind((to.ip(), 0)).is_ok()
+        listen.is_empty() || listen.iter().flat_map(|it| resolve(it)).any(covers)
     })
+}
+
+fn resolve(address: &str) -> impl Iterator<Item = SocketAddr> {
+    address.to_socket_addrs().into_iter().flatten()
+}
+
+fn on_this_machine(address: &str) -> Vec<SocketAddr> {
+    let is_local = |it: &SocketAddr| UdpSocket::bind((it.ip(), 0)).is_ok();
+    resolve(address).filter(is_local).collect()
+}
+
+/// A peer address, and what it stood for on this machine at some time. That can change at boot.
+pub(crate) struct Resolved(String, Vec<SocketAddr>);
+
+impl Resolved {
+    pub(crate) fn elsewhere(address: String) -> Self {
+        Resolved(address, Vec::new())
+    }
+
+    pub(crate) async fn now(address: String) -> Self {
+        let name = address.clone();
+        let local = tokio::task::spawn_blocking(move || on_this_machine(&name));
+        Resolved(address, local.await.unwrap_or_default())
+    }
+
+    pub(crate) fn is_local(&self) -> bool {
+        !self.1.is_empty()
+    }
+
+    /// Waits until the address stands for something else on this machine, and returns it.
+    pub(crate) async fn changed(&self) -> String {
+        loop {
+            tokio::time::sleep(RESOLVE_INTERVAL).await;
+            let now = Resolved::now(self.0.clone()).await;
+            if now.is_local() && !now.1.iter().any(|it| self.1.contains(it)) {
+                return now.0;
+            }
+        }
+    }
 }
 
 pub(crate) fn port(address: &str) -> Option<&str> {

@@ -6,7 +6,6 @@ use std::collections::BTreeSet;
 use std::fs::File;
 use std::io;
 use std::path::Path;
-use std::time::Duration;
 
 use clap::ValueEnum;
 use raft_kv_server::member::Member;
@@ -102,15 +101,9 @@ fn start_writer(format: Format, level: LevelFilter, writer: BoxMakeWriter) {
     }
 }
 
-/// Logs the lines that etcd's scripts wait for, once a majority has answered. Bitnami's image takes
+/// Logs the lines that etcd's scripts wait for, once the member has caught up. Bitnami's image takes
 /// the second one as proof that this member has not been removed.
-pub(crate) async fn report_readiness(member: Member) {
-    while member.catch_up().await.is_err() {
-        if member.node().status().await.is_none() {
-            return;
-        }
-        tokio::time::sleep(Duration::from_millis(100)).await;
-    }
+pub(crate) async fn report_readiness(member: &Member) {
     tracing::info!("ready to serve client requests");
     let status = member.node().status().await;
     if let Some(peer) = status

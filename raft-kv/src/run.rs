@@ -4,10 +4,12 @@ use std::io;
 use std::net::TcpListener;
 use std::path::PathBuf;
 use std::sync::Arc;
+use std::time::Duration;
 
 use raft_kv_gossip::Gossip;
 use raft_kv_server::formats::RESERVATIONS_SINCE_VERSION;
 use raft_kv_server::grpc::auth::CertificateName;
+use raft_kv_server::member::Member;
 use raft_kv_server::member::membership::updated_addresses;
 use raft_kv_server::metrics::{Scrape, catalog};
 use raft_kv_server::server::join::{NotAMember, resolve_join};
@@ -15,6 +17,7 @@ use raft_kv_server::server::runtime::attach;
 use raft_kv_server::server::{ServeOptions, Server, Settings, StartError, Startup, has_member};
 use raft_node::Builder;
 
+use crate::address::Resolved;
 use crate::force::{self, ForceError};
 use crate::options::{Certificates, TlsOptions};
 use crate::tls::{Connections, CredentialsError, PeerAddresses, Peers};
@@ -103,6 +106,11 @@ pub enum RunError {
     /// The member's files in this directory cannot be put in place.
     #[error("cannot move the member's files in {0}: {1}")]
     Move(PathBuf, io::Error),
+    /// The member listens elsewhere than at this peer address, which has only now become available.
+    #[error(
+        "{0} has become an address of this machine, so the member must restart to listen there"
+    )]
+    AddressChanged(String),
 }
 
 /// Runs a member until Ctrl-C or SIGTERM. Once it serves clients, calls `on_start` with the server
@@ -111,11 +119,19 @@ pub async fn run(plan: Plan, on_start: impl FnOnce(&Server, &str)) -> Result<End
     let data = plan.settings.directory.clone();
     let may_move = plan.serve.uses_member_directory;
     let mut signal = std::pin::pin!(system::signal());
-    let (server, gossip, settings) = tokio::select! {
+    let (late, peers) = (plan.peers.late.clone(), plan.settings.peers.clone());
+    let starting = async {
+        let address = match late {
+            Some(late) => Resolved::elsewhere(late),
+            None => Resolved::now(peers).await,
+        };
+        start(plan).await.map(|started| (address, started))
+    };
+    let (address, (server, gossip, settings)) = tokio::select! {
         // Poll this first, so that the program listens for signals before it says that it is ready.
         biased;
         () = &mut signal => return Ok(Ending::Signal),
-        started = Box::pin(start(plan)) => started?,
+        started = Box::pin(starting) => started?,
     };
     let (node, urls) = (server.member().node(), settings.client_urls.join(","));
     let remember = || address::remember(&data, settings.advertised.is_some(), server.member());
@@ -127,12 +143,11 @@ pub async fn run(plan: Plan, on_start: impl FnOnce(&Server, &str)) -> Result<End
         "serving clients"
     );
     tokio::spawn(logs::report_leaders(node.leadership()));
-    tokio::spawn(logs::report_readiness(server.member().clone()));
-    system::notify("READY=1");
     on_start(&server, &urls);
 
     let ending = tokio::select! {
-        () = signal => Ok(Ending::Signal),
+        () = &mut signal => Ok(Ending::Signal),
+        changed = become_ready(server.member(), &address) => Err(changed),
         never = exchange::await_move(&data, server.member()), if may_move => match never {},
         why = server.stopped_because() => if server.is_removed() {
             Ok(Ending::Removed(why))
@@ -141,7 +156,10 @@ pub async fn run(plan: Plan, on_start: impl FnOnce(&Server, &str)) -> Result<End
         },
     };
     tracing::info!("stopping");
-    system::notify("STOPPING=1");
+    let restarts = matches!(ending, Err(RunError::AddressChanged(_)));
+    if !restarts {
+        system::notify("STOPPING=1");
+    }
     if let Some(gossip) = gossip {
         gossip.stop().await;
     }
@@ -152,7 +170,35 @@ pub async fn run(plan: Plan, on_start: impl FnOnce(&Server, &str)) -> Result<End
     if let Err(error) = exchange::finish(&data) {
         tracing::warn!("{}", RunError::Move(data, error));
     }
-    ending
+    tokio::select! {
+        biased;
+        // A restart would lose a signal that has arrived meanwhile.
+        () = signal, if restarts => Ok(Ending::Signal),
+        () = std::future::ready(()) => ending,
+    }
+}
+
+/// Reports that the member is ready once it has caught up. Returns only if it listens at the wrong
+/// address, and has to start again.
+async fn become_ready(member: &Member, address: &Resolved) -> RunError {
+    let ready = async {
+        while member.catch_up().await.is_err() {
+            tokio::time::sleep(Duration::from_millis(100)).await;
+        }
+        logs::report_readiness(member).await;
+        system::notify("READY=1");
+    };
+    // A member can catch up without being reachable: it may be alone.
+    let is_settled = async {
+        ready.await;
+        if !address.is_local() {
+            std::future::pending::<()>().await;
+        }
+    };
+    tokio::select! {
+        changed = address.changed() => RunError::AddressChanged(changed),
+        () = is_settled => std::future::pending().await,
+    }
 }
 
 /// Returns the server, its gossip, and the settings with which it has started.

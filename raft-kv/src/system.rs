@@ -66,6 +66,17 @@ fn send_datagram(_: &std::ffi::OsStr, _: &str) -> io::Result<usize> {
     Err(io::ErrorKind::Unsupported.into())
 }
 
+/// Replaces this process with a new run of the same command. Returns only if that fails.
+pub(crate) fn restart() -> io::Error {
+    #[cfg(unix)]
+    if let (Ok(program), Some(name)) = (std::env::current_exe(), std::env::args_os().next()) {
+        use std::os::unix::process::CommandExt;
+        let mut command = std::process::Command::new(program);
+        return command.arg0(name).args(std::env::args_os().skip(1)).exec();
+    }
+    io::ErrorKind::Unsupported.into()
+}
+
 /// Prints text. Ignores errors: standard output may be closed.
 pub fn say(text: &str) {
     let _ = writeln!(io::stdout(), "{text}");

@@ -16,10 +16,10 @@ use raft_kv_server::server::{Server, StartError, runtime};
 use raft_node::StartErrorKind;
 
 use crate::logs::FATAL;
-use crate::options::Options;
 use crate::options::etcd::{self, Findings, Request};
+use crate::options::{Options, OptionsError};
 use crate::run::{Ending, RunError, run};
-use crate::system::{release_freed_memory_promptly, say};
+use crate::system::{release_freed_memory_promptly, restart, say};
 use commands::Command;
 
 /// A replicated key-value store for etcd's clients.
@@ -114,7 +114,14 @@ async fn serve(options: Options, findings: Findings) -> Result<(), ()> {
     let started = options.monitoring.start_log();
     started.unwrap_or_else(|why| invalid(why));
     findings.log();
-    let plan = options.plan().unwrap_or_else(|why| invalid(why));
+    let plan = match options.plan() {
+        // The name may only be late at boot, and the unit does not restart after exit code 2.
+        Err(why @ OptionsError::Unresolved(..)) => {
+            tracing::error!(target: FATAL, "{why}");
+            return Err(());
+        }
+        plan => plan.unwrap_or_else(|why| invalid(why)),
+    };
     // Bitnami's image looks for etcd's words in the field `error`.
     match run(plan, greet).await {
         Ok(Ending::Signal) => {}
@@ -124,6 +131,11 @@ async fn serve(options: Options, findings: Findings) -> Result<(), ()> {
             "the member has stopped: {why}. If nobody ran `member remove`, the repair has removed \
              it, or an empty member has started with its peer URL and replaced it"
         ),
+        Err(why @ RunError::AddressChanged(_)) => {
+            tracing::warn!("{why}");
+            tracing::error!(target: FATAL, "cannot restart the program: {}", restart());
+            return Err(());
+        }
         Err(why) => {
             let is_foreign = matches!(&why, RunError::Start(StartError::Node(error))
                 if error.kind() == StartErrorKind::OtherCluster);

@@ -223,14 +223,14 @@ impl MemberOptions {
         settings.compaction = period.filter(|time| !time.is_zero());
         settings.name = name;
         settings.peers = format!("127.0.0.1:{ports}2380");
-        let more = self.place_peers(&mut settings, joins, number != 1)?;
+        let (more, late) = self.place_peers(&mut settings, joins, number != 1)?;
         let (peers, has_peer_tls) = self.peer_schemes(&settings, more, tls)?;
         let addresses = Addresses {
             reserved,
             plain_clients,
             mixed_clients,
             client_sockets,
-            peers,
+            peers: PeerAddresses { late, ..peers },
             has_peer_tls,
             is_in_place,
         };
@@ -271,7 +271,14 @@ impl MemberOptions {
         let advertised = settings.advertised.as_ref().unwrap_or(&settings.peers);
         let reached = listening.find(|it| it.rsplit(':').next() == advertised.rsplit(':').next());
         let has_tls = !plain.contains(reached.unwrap_or(&settings.peers));
-        Ok((PeerAddresses { more, plain }, has_tls))
+        Ok((
+            PeerAddresses {
+                more,
+                plain,
+                late: None,
+            },
+            has_tls,
+        ))
     }
 
     /// The client URLs to advertise. `plain` are the client addresses without TLS.
@@ -291,14 +298,15 @@ impl MemberOptions {
         self.advertise_client_urls.iter().map(advertise).collect()
     }
 
-    /// Puts the peer addresses into `settings`, and returns the other addresses to listen at.
+    /// Puts the peer addresses into `settings`, and returns the other addresses to listen at and
+    /// [`PeerAddresses::late`].
     /// `is_numbered` means that the member has taken the first free ports of this machine.
     fn place_peers(
         &self,
         settings: &mut Settings,
         joins: bool,
         is_numbered: bool,
-    ) -> Result<Vec<String>, OptionsError> {
+    ) -> Result<(Vec<String>, Option<String>), OptionsError> {
         let addresses = |urls: &[Url]| urls.iter().map(|url| url.address.clone()).collect();
         let advertised: Vec<String> = addresses(&self.initial_advertise_peer_urls);
         let mut own = advertised.first().cloned();
@@ -354,14 +362,14 @@ impl MemberOptions {
             }
             own = chosen.or_else(|| wildcard.map(loopback)).or(own);
         }
-        if let Some(own) = own
-            .as_ref()
-            .filter(|_| may_be_elsewhere && listen.is_empty() && own == stored)
-            && !address::leads_to(own, &[])
-        {
+        // This may be a copy on another machine, or the address may be late at boot.
+        let late =
+            stored.filter(|it| may_be_elsewhere && listen.is_empty() && own.as_ref() == Some(it));
+        let late = late.filter(|it| !address::leads_to(it, &[]));
+        if let Some(own) = &late {
             let default = settings.peers.clone();
             tracing::warn!(
-                "{own} is not an address of this machine, so the member listens at {default}"
+                "{own} is not an address of this machine. Until it is, the member listens at {default}"
             );
             listen.push(default);
         }
@@ -393,7 +401,7 @@ impl MemberOptions {
         if settings.advertised.is_none() && is_wildcard(&settings.peers) {
             return Err(OptionsError::WildcardPeer(settings.peers.clone()));
         }
-        Ok(listen.collect())
+        Ok((listen.collect(), late))
     }
 
     fn lists_no_stored_member(&self, data: &Path) -> bool {

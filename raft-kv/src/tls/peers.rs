@@ -40,6 +40,8 @@ pub(crate) struct PeerAddresses {
     pub(crate) more: Vec<String>,
     /// Those of all addresses that accept plain text.
     pub(crate) plain: Vec<String>,
+    /// The member's own address, if it listens elsewhere because this machine lacks that address.
+    pub(crate) late: Option<String>,
 }
 
 /// The transport of a member's node.

@@ -11,6 +11,8 @@ mod directory;
 mod fixed_settings;
 mod identity;
 mod inputs;
+#[cfg(target_os = "linux")]
+mod late_addresses;
 mod limits;
 #[cfg(target_os = "linux")]
 mod memory;

@@ -193,6 +193,61 @@ async fn a_unit_of_type_notify_hears_when_the_member_is_ready() {
 }
 
 #[tokio::test]
+async fn a_unit_of_type_notify_hears_nothing_until_the_member_has_caught_up() {
+    let (sandbox, run) = (Sandbox::new(), tempfile::tempdir().unwrap());
+    let path = run.path().join("notify");
+    let systemd = tokio::net::UnixDatagram::bind(&path).unwrap();
+    let hear = async || {
+        let mut message = [0; 64];
+        let length = tokio::time::timeout(harness::TIMEOUT, systemd.recv(&mut message)).await;
+        String::from_utf8_lossy(&message[..length.unwrap().unwrap()]).into_owned()
+    };
+    let mut members = sandbox.listed("");
+    start_all(&mut members).await;
+    members.iter_mut().for_each(Member::kill);
+    let [a, b, _] = &mut members;
+    a.environment = vec![("NOTIFY_SOCKET".into(), path.display().to_string())];
+    a.spawn();
+    until("a member that serves", async || {
+        status(&a.connections, &a.client, "GET /version").await
+    })
+    .await;
+    a.stop().await;
+    assert_eq!(hear().await, "STOPPING=1");
+
+    a.spawn();
+    b.spawn();
+    assert_eq!(hear().await, "READY=1");
+}
+
+#[tokio::test]
+async fn a_name_that_does_not_resolve_is_a_failure_that_the_unit_restarts() {
+    let sandbox = Sandbox::new();
+    // An empty label is invalid, so no name server is asked.
+    for flag in ["--listen-peer-urls", "--listen-client-urls"] {
+        let mut member = sandbox.plain("a", "");
+        member.options = format!("{flag} http://late..invalid:2380");
+        assert_eq!(refused(&mut member).await, Some(1), "{flag}");
+        member.logged("cannot resolve").await;
+    }
+}
+
+#[tokio::test]
+async fn a_member_deletes_only_its_own_socket() {
+    let (sandbox, run) = (Sandbox::new(), tempfile::tempdir().unwrap());
+    let path = run.path().join("socket");
+    let mut member = sandbox.plain(
+        "a",
+        &format!("--listen-client-urls unix://{}", path.display()),
+    );
+    member.start().await;
+    fs::remove_file(&path).unwrap();
+    fs::write(&path, "the operator's").unwrap();
+    member.stop().await;
+    assert!(path.exists());
+}
+
+#[tokio::test]
 async fn a_configuration_file_replaces_the_flags_and_opens_every_kind_of_url() {
     let (sandbox, run) = (Sandbox::new(), tempfile::tempdir().unwrap());
     let options = "--config-file etcd.yml --data-dir flag";
