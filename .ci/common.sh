@@ -82,8 +82,8 @@ find_or_install() {
     fi
 }
 
-# export_release VARIABLE previous|oldest: enables the tests that run that release and this one in
-# the same cluster.
+# export_release VARIABLE previous|older|oldest: enables the tests that run that release and this
+# one in the same cluster.
 export_release() {
     local program
     if [ "$(git rev-parse --is-shallow-repository)" = false ]; then

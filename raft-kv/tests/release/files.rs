@@ -26,7 +26,7 @@ const VERSION_3: &[u8] = include_bytes!("fixtures/e2abddda.tar.gz");
 const VERSION_4: &[u8] = include_bytes!("fixtures/796430c9.tar.gz");
 
 /// Wrote its files at cluster version 5: `member`, `address-source.txt`, and the users' private key.
-const PREVIOUS: &[u8] = include_bytes!("fixtures/50137591.tar.gz");
+const VERSION_5: &[u8] = include_bytes!("fixtures/50137591.tar.gz");
 
 /// The revision at which the recording ended.
 const REVISION: i64 = 16;
@@ -258,23 +258,23 @@ async fn the_files_of_cluster_version_4_are_opened_restored_and_salvaged() {
 }
 
 #[tokio::test]
-async fn a_directory_of_the_previous_release_opens_and_its_log_is_replayed() {
-    opens_the_directory(PREVIOUS).await;
+async fn a_directory_of_cluster_version_5_opens_and_its_log_is_replayed() {
+    opens_the_directory(VERSION_5).await;
 }
 
 #[tokio::test]
-async fn a_backup_of_the_previous_release_is_verified_and_restored() {
-    restores_the_backup(PREVIOUS).await;
+async fn a_backup_of_cluster_version_5_is_verified_and_restored() {
+    restores_the_backup(VERSION_5).await;
 }
 
 #[tokio::test]
-async fn a_directory_of_the_previous_release_is_salvaged() {
-    salvages_the_directory(PREVIOUS).await;
+async fn a_directory_of_cluster_version_5_is_salvaged() {
+    salvages_the_directory(VERSION_5).await;
 }
 
 #[tokio::test]
-async fn a_directory_of_the_previous_release_keeps_its_peer_urls_and_its_token() {
-    keeps_its_peer_urls_and_its_token(PREVIOUS).await;
+async fn a_directory_of_cluster_version_5_keeps_its_peer_urls_and_its_token() {
+    keeps_its_peer_urls_and_its_token(VERSION_5).await;
 }
 
 async fn keeps_its_peer_urls_and_its_token(archive: &[u8]) {
