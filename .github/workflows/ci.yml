@@ -115,6 +115,8 @@ jobs:
         shell: bash
         env:
           LANE: ${{ matrix.lane }}
+          # Unlike CI=true, this also requires ETCD_RAFT_DIR.
+          REQUIRE_ALL_CHECKS: "1"
         run: |
           read -ra options <<<"$OPTIONS"
           bash .ci/run "${options[@]}" "$LANE"

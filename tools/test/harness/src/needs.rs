@@ -43,17 +43,28 @@ fn report(check: &str, reason: impl Display) {
         env::var_os("REQUIRE_ALL_CHECKS").is_none_or(|value| value != "1"),
         "REQUIRE_ALL_CHECKS is set, but {check} cannot run, because {reason}"
     );
+    announce(check, reason);
+}
+
+fn announce(check: &str, reason: impl Display) {
     // `eprintln!` would be captured, and hidden when the test passes. A single write keeps the
     // lines of parallel tests apart.
     _ = io::stderr().write_all(format!("skipped: {check}, because {reason}\n").as_bytes());
 }
 
 /// Returns the path in the environment variable `name`. Calls [`skip`] if it is unset or empty.
+///
+/// If `OPTIONAL_VARIABLE` is `name`, the test is skipped even with `REQUIRE_ALL_CHECKS=1`.
 #[track_caller]
 pub fn variable(name: &str) -> Option<PathBuf> {
     let value = env::var_os(name).filter(|value| !value.is_empty());
     if value.is_none() {
-        skip(format_args!("{name} is not set"));
+        let reason = format!("{name} is not set");
+        if env::var_os("OPTIONAL_VARIABLE").is_some_and(|optional| optional == name) {
+            announce(&test_name(), reason);
+        } else {
+            skip(reason);
+        }
     }
     value.map(PathBuf::from)
 }

@@ -10,31 +10,44 @@ use harness::{Ports, free_address, needs, run};
 #[ignore = "started by the other tests"]
 fn probe() {
     if std::env::var_os("PROBE").is_some() {
+        assert_eq!(needs::variable("NO_SUCH_VARIABLE"), None);
         assert_eq!(needs::program("no-such-program"), None);
     }
 }
 
-/// Runs `probe` with a variable set. Returns the exit code, stdout and stderr.
-fn run_probe(variable: &str, value: &str) -> (Option<i32>, String, String) {
+/// Runs `probe` with these variables set. Returns the exit code, stdout and stderr.
+fn run_probe(variables: &[(&str, &str)]) -> (Option<i32>, String, String) {
     let mut command = Command::new(std::env::current_exe().unwrap());
     command.args(["--exact", "probe", "--ignored"]);
     command.env_remove("REQUIRE_ALL_CHECKS");
     command.env_remove("RUST_TEST_NOCAPTURE");
-    command.env("PROBE", "1").env(variable, value);
+    command.env("PROBE", "1").envs(variables.iter().copied());
     run(command, "")
 }
 
 #[test]
 fn a_skipped_test_passes_and_says_why_even_if_ci_is_set() {
-    let (code, _, stderr) = run_probe("CI", "true");
-    let notice = "skipped: probe, because no-such-program is not installed\n";
+    let (code, _, stderr) = run_probe(&[("CI", "true")]);
+    let notice = "skipped: probe, because NO_SUCH_VARIABLE is not set\n\
+                  skipped: probe, because no-such-program is not installed\n";
     assert_eq!((code, &*stderr), (Some(0), notice));
 }
 
 #[test]
 fn a_skipped_test_fails_if_all_checks_are_required() {
-    let (code, stdout, _) = run_probe("REQUIRE_ALL_CHECKS", "1");
+    let (code, stdout, _) =
+        run_probe(&[("REQUIRE_ALL_CHECKS", "1"), ("OPTIONAL_VARIABLE", "OTHER")]);
     assert_eq!(code, Some(101));
+    let reason = "probe cannot run, because NO_SUCH_VARIABLE is not set";
+    assert!(stdout.contains(reason), "{stdout}");
+}
+
+#[test]
+fn an_optional_variable_is_skipped_while_the_rest_is_still_required() {
+    let optional = ("OPTIONAL_VARIABLE", "NO_SUCH_VARIABLE");
+    let (code, stdout, stderr) = run_probe(&[("REQUIRE_ALL_CHECKS", "1"), optional]);
+    let notice = "skipped: probe, because NO_SUCH_VARIABLE is not set\n";
+    assert_eq!((code, &*stderr), (Some(101), notice));
     let reason = "probe cannot run, because no-such-program is not installed";
     assert!(stdout.contains(reason), "{stdout}");
 }
