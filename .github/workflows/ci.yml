@@ -95,10 +95,12 @@ jobs:
         shell: bash
         env:
           VERSION: v3.5.30
+          SHA256: a495115162845640be08c6cda069ff961260dbced53207c5a83b1b006ff2ea8e
         run: |
           cd "$RUNNER_TEMP"
           name=etcd-$VERSION-linux-amd64
           curl -fsSLO --retry 3 "https://github.com/etcd-io/etcd/releases/download/$VERSION/$name.tar.gz"
+          sha256sum --check <<<"$SHA256  $name.tar.gz"
           tar -xzf "$name.tar.gz" --no-same-owner
           "$name/etcd" --version
           echo "RECENT_ETCD=$PWD/$name/etcd" >>"$GITHUB_ENV"
