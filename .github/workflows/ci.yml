@@ -109,7 +109,7 @@ jobs:
         with:
           node-version: 22
       # .ci/kubernetes installs Kubernetes with it, and the lane `lint` actionlint and cargo-deny.
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@v3
         if: matrix.lane == 'deploy' || matrix.lane == 'lint'
         with:
           init-shell: none
