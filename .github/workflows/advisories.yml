@@ -4,7 +4,7 @@ name: Advisories
 
 on:
   pull_request:
-    paths: [Cargo.lock, deny.toml]
+    paths: ["**/Cargo.lock", deny.toml]
   schedule:
     - cron: "43 4 * * *"
   workflow_dispatch:
@@ -14,6 +14,10 @@ permissions:
 
 jobs:
   advisories:
+    strategy:
+      fail-fast: false
+      matrix:
+        workspace: [., raft-kernel/versus, raft-kernel/fuzz, raft-kv/clients/rust]
     runs-on: ubuntu-latest
     timeout-minutes: 15
     steps:
@@ -21,5 +25,6 @@ jobs:
       - uses: EmbarkStudios/cargo-deny-action@v2
         with:
           rust-version: "1.95"
+          manifest-path: ${{ matrix.workspace }}/Cargo.toml
           command: check advisories
           arguments: --workspace --locked
