@@ -2,7 +2,7 @@
 
 use ch05_two_node_cluster::small::Result;
 use ch05_two_node_cluster::small::node::Node;
-use raft_kernel::{Index, Storage, Term};
+use raft_kernel::{Index, Payload, Storage, Term};
 
 /// What a node knows about a proposal.
 #[derive(Clone, Copy, Debug)]
@@ -21,7 +21,10 @@ pub fn verdict(node: &Node, index: Index, term: Term) -> Result<Verdict> {
     if raft.status().applied < index {
         return Ok(Verdict::Pending);
     }
-    if raft.storage().term(index)? == term {
+    // The leader appends an empty entry in place of a configuration change that comes too early.
+    let entries = raft.storage().entries(index..index + 1, u64::MAX)?;
+    let is_refused = entries.iter().any(|entry| entry.payload == Payload::Empty);
+    if raft.storage().term(index)? == term && !is_refused {
         Ok(Verdict::Applied)
     } else {
         Ok(Verdict::Replaced)
