@@ -1,4 +1,4 @@
-//! Writes the trace behind chapter 10's diagram: a follower forwards a proposal to its leader.
+//! Writes a trace in which a follower forwards a proposal to its leader.
 
 mod traced;
 
