@@ -11,7 +11,8 @@
 //!
 //! **In a running cluster**, busy or idle, the leader picks an entry about every 30
 //! [ticks](crate::Builder::tick), and each connected member hashes its state at that entry. Nothing
-//! is added to the log. If the states differ, each of these members logs an error, counts it in
+//! is added to the log. If the states differ, each of these members logs an error (on standard error
+//! if the program has no subscriber for `tracing`), counts it in
 //! [`Counters::divergences`](crate::Counters::divergences), and returns it from
 //! [`Node::divergence`](crate::Node::divergence). It keeps running, unless you choose
 //! [`OnDivergence::Stop`].

@@ -34,6 +34,7 @@
 // | `context` | the index, time and version of a command |
 // | `error` | why a request fails |
 // | `stop` | why a node stops |
+// | `alert` | messages that must be seen without a logger too |
 // | `timeline` | shows where a slow request spent its time |
 // | `random` | random ids |
 // | `address` | parses addresses |
@@ -41,6 +42,7 @@
 
 #[doc(hidden)]
 pub mod address;
+mod alert;
 pub mod backup;
 mod codec;
 mod context;

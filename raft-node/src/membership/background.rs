@@ -1,17 +1,16 @@
 //! The background tasks of a member: they find the other members, make the node a voter, and detect
 //! its removal.
 
-use std::io::Write;
 use std::sync::Arc;
 use std::time::Duration;
 
 use raft_kernel::NodeId;
 use tokio::sync::mpsc::Receiver;
 use tokio::time::{sleep, timeout};
-use tracing::subscriber::NoSubscriber;
 
 use super::changes::Membership;
 use super::compare::check_twin;
+use crate::alert::{alert, print_if_unlogged};
 use crate::control::{Control, SharedState};
 use crate::start_error::StartError;
 use crate::transport::{
@@ -187,24 +186,16 @@ pub(crate) async fn notice_removal<T: Transport>(
                 && !is_called()
                 && !std::mem::replace(&mut has_warned_of_address, true)
             {
-                let warning = format!(
+                alert!(
+                    warn,
                     "this node reaches node {id}, but no member has connected to {}, \
                      which it advertises. Check that address, and any firewall in between",
                     local.member.address
                 );
-                tracing::warn!("{warning}");
-                print_if_unlogged(&warning);
             }
             if leader == Some(id) && matches!(answer, Ok(Reply::Join(JoinAnswer::Joined { .. }))) {
                 break;
             }
         }
-    }
-}
-
-/// Prints a warning on standard error if the program has no subscriber for `tracing`.
-pub(super) fn print_if_unlogged(warning: &str) {
-    if tracing::dispatcher::get_default(tracing::Dispatch::is::<NoSubscriber>) {
-        let _ = writeln!(std::io::stderr(), "raft-node: {warning}");
     }
 }

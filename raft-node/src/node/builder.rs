@@ -166,8 +166,8 @@ impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
     }
 
     /// Sets the address at which other nodes reach this one, if it differs from the listen address.
-    /// If none has connected to it after 50 ticks without a leader, the node warns: through
-    /// `tracing`, or else on standard error.
+    /// The node warns, through `tracing` or else on standard error, if that is a wildcard such as
+    /// `0.0.0.0`, or if no member has connected to it after 50 ticks without a leader.
     pub fn advertise(mut self, address: impl Into<String>) -> Self {
         self.advertise = Some(address.into());
         self

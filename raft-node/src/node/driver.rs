@@ -12,6 +12,7 @@ use tokio::time::{MissedTickBehavior, interval};
 use super::reading::{Read, ReadFn};
 use super::state_machine::{StateMachine, ToApply};
 use super::threads::{Done, ToStore};
+use crate::alert::alert;
 use crate::control::{Control, Replication, SharedState, Status};
 use crate::core::{Core, Error, Leadership, SnapshotWork, snapshot_in};
 use crate::counters::Tally;
@@ -242,7 +243,7 @@ where
             self.tally.count_comparison();
             if let Some(new) = findings.record(comparison, |id| !shared.has_left(*id)) {
                 self.tally.count_divergence();
-                tracing::error!("{new} ({})", shared.legend());
+                alert!(error, "{new} ({})", shared.legend());
             }
         });
         match &self.findings.borrow().divergence {

@@ -23,7 +23,7 @@ use std::time::Duration;
 
 use raft_kernel::{NodeId, Role};
 use tokio::sync::{mpsc, oneshot, watch};
-use tokio::time::{Instant, timeout, timeout_at};
+use tokio::time::{Instant, sleep, timeout, timeout_at};
 
 use crate::codec;
 use crate::control::{Ask, Control, Status};
@@ -41,6 +41,9 @@ pub use builder::Builder;
 use driver::{Answer, Request};
 use reading::{Export, Read, ReadFn};
 pub use waiting::{Subscription, Update};
+
+/// How long to wait for a connection to the next leader, which may have just started.
+const CONNECT_TIMEOUT: Duration = Duration::from_millis(300);
 
 /// How long to wait for a leadership transfer.
 const TRANSFER_TIMEOUT: Duration = Duration::from_secs(2);
@@ -366,12 +369,29 @@ impl<M: Machine> Node<M> {
     }
 
     /// Transfers leadership to another voter.
+    ///
+    /// # Errors
+    /// [`Reason::Impossible`] if `id` is not a voter, or if this node has no connection to it. The
+    /// leader accepts no commands during a transfer, so one that cannot succeed is not attempted.
     pub async fn lead(&self, id: NodeId) -> Result<(), Error> {
         let voters = self.membership.shared.borrow().conf_state.voters.clone();
         if !voters.contains(&id) {
             let legend = self.membership.shared.borrow().legend();
             let why = format!("node {id} is not a voter; the voters are {voters:?} ({legend})");
             return Err(Error::NotDone(Reason::Impossible(why)));
+        }
+        let deadline = Instant::now() + CONNECT_TIMEOUT;
+        while self
+            .status()
+            .await
+            .is_some_and(|it| !it.reachable.contains(&id))
+        {
+            if Instant::now() >= deadline {
+                let legend = self.membership.shared.borrow().legend();
+                let why = format!("node {id} cannot be reached ({legend})");
+                return Err(Error::NotDone(Reason::Impossible(why)));
+            }
+            sleep(CONNECT_TIMEOUT / 20).await;
         }
         let _ = self.membership.control.send(Control::Transfer(id)).await;
         let mut shared = self.membership.shared.clone();

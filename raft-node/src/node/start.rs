@@ -12,6 +12,8 @@ use tokio::time::sleep;
 use super::Node;
 use super::builder::Builder;
 use super::run::Opened;
+use crate::address::is_wildcard;
+use crate::alert::alert;
 use crate::core::{Core, Settings};
 use crate::disk::{Lock, RealDirectory};
 use crate::machine::Machine;
@@ -69,6 +71,14 @@ impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
         }
         let incarnation = known.map_or_else(random, |known| known.identity.incarnation);
         let member = self.member(&address, incarnation);
+        if is_wildcard(&member.address) {
+            alert!(
+                warn,
+                "this node advertises {}, which other machines cannot connect to. Pass this \
+                 machine's own name or address to `Builder::advertise`",
+                member.address
+            );
+        }
         let resumed = known.filter(|known| known.identity.cluster != 0);
         let phase = watch::Sender::new(resumed.as_ref().map_or(Phase::New, phase_of));
         let (requests, asked) = mpsc::channel(ANSWERING);

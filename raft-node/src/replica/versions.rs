@@ -3,6 +3,7 @@
 use raft_kernel::{NodeId, Term};
 
 use super::{Effect, Replica, Transition, cluster_state};
+use crate::alert::alert;
 use crate::machine::{Machine, encoding};
 
 /// What this program has found out about storing the cluster's data by name. Not replicated.
@@ -23,7 +24,10 @@ impl<M: Machine> Replica<M> {
         }
         if let Some(why) = &self.trial.obstacle {
             let version = self.version();
-            tracing::warn!("the cluster stays at version {version}, because with names, {why}");
+            alert!(
+                warn,
+                "the cluster stays at version {version}, because with names, {why}"
+            );
         }
         Effect::Members
     }

@@ -9,6 +9,7 @@ use std::time::{Duration, Instant};
 use raft_kernel::Index;
 
 use super::lock;
+use crate::alert::alert;
 use crate::disk::{RealDirectory, reserve};
 use crate::store::{SnapshotInfo, StoreError};
 
@@ -94,7 +95,10 @@ impl Failures {
         } else {
             ""
         };
-        tracing::warn!("{what}: {error}.{remedy} The node keeps running, and will try again");
+        alert!(
+            warn,
+            "{what}: {error}.{remedy} The node keeps running, and will try again"
+        );
     }
 }
 

@@ -479,3 +479,21 @@ async fn a_node_without_its_log_does_not_start() {
         "{refused}"
     );
 }
+
+#[tokio::test]
+async fn leadership_is_not_offered_to_a_node_that_is_down() {
+    let site = Site::new();
+    let [one, _two, three] = site.three().await;
+    three.stop().await;
+    until(&one, |status| !status.reachable.contains(&three.id())).await;
+    let refused = one.lead(three.id()).await;
+    assert!(
+        matches!(refused, Err(Error::NotDone(Reason::Impossible(_)))),
+        "{refused:?}"
+    );
+
+    let three = site.node("three").start().await.expect("the node restarts");
+    until(&one, |status| status.reachable.contains(&three.id())).await;
+    let accepted = one.lead(three.id()).await;
+    assert!(!matches!(accepted, Err(Error::NotDone(_))), "{accepted:?}");
+}

@@ -12,8 +12,8 @@ use tokio::sync::{mpsc, watch};
 use tokio::time::{Instant, sleep, timeout};
 
 use super::admission::{Intent, Seats, save_seats};
-use super::background::print_if_unlogged;
 use super::founding::Consent;
+use crate::alert::print_if_unlogged;
 use crate::disk::RealDirectory;
 use crate::random::random;
 use crate::replica::Member;
