@@ -12,6 +12,12 @@
 //! `untagged` enum would read it as its earlier `String` variant. Such an output reaches its
 //! client, but is not remembered for a retry.
 //!
+//! Avoid types that depend on the machine, such as chrono's `DateTime<Local>`. Members in different
+//! time zones apply such a command, but their states are reported as [diverged](crate::divergence),
+//! and while they run different executables, they refuse it. Use `DateTime<Utc>` instead.
+//!
+//! `serde_json::value::RawValue` cannot be stored; use a `Value` or a `String`.
+//!
 //! A new node refuses to start if its first state fails that test; in version 1, only a state with
 //! types such as those above is tested at the start. If a later state fails, the node logs a
 //! warning, counts it in [`Node::failures`](crate::Node::failures), and cannot write backups. It
@@ -24,8 +30,10 @@
 //! From [`VERSION`](crate::StateMachine::VERSION) 2, fields and variants are stored by name. You
 //! can then make these changes while you upgrade one node after another:
 //!
-//! - add a field with `#[serde(default)]`; in a tuple, at the end, but not under `tag` or `untagged`,
-//!   where the longer tuple is reported as [diverged](crate::divergence)
+//! - add a named field with `#[serde(default)]`
+//! - change a field from `T` to `Option<T>`, once all members have this release of the crate. Old
+//!   programs read `Some`, so only `None` counts as something new. A stored JSON `null` becomes
+//!   `None`, and [`Once`](crate::once::Once) refuses a retry that crosses this change
 //! - add a variant in any position
 //! - reorder named fields or variants
 //! - rename types
@@ -36,14 +44,22 @@
 //! `untagged` enum have no names, so add new ones at the end. Do not move a field such as an
 //! `IpAddr` under `flatten`, where serde reads only its human-readable form.
 //!
+//! Give your types named fields. **A newtype such as `Counter(i64)` or `Put(Value)` cannot gain a
+//! field.** A struct or variant with several unnamed fields can gain one with a default at the end,
+//! but not under `tag`, `untagged` or `flatten`, where the longer tuple is reported as diverged.
+//!
 //! Under `tag`, `untagged` and `flatten`, two more changes fail: a first field for a unit variant of a
 //! plain enum, which serde cannot read, and an `alias` for a tag or a unit variant, which looks like
 //! `#[serde(other)]`.
 //!
 //! # Opening refused data
 //!
-//! A node does not start, or stops, if its types would drop, round or misread stored data. To read
-//! it anyway, copy the directory, and add this line to your state machine:
+//! If a committed value comes back changed, such as a rounded number or a time in another zone, the
+//! node warns once and goes on. Its next snapshot has the changed value.
+//!
+//! A node does not start, or stops, if its types would lose a stored field or variant, or take the
+//! elements of a list for fields. To read such data anyway, copy the directory, and add this line
+//! to your state machine:
 //!
 //! ```
 //! const IS_LENIENT: bool = true;
@@ -93,16 +109,18 @@
 //!   read as the first.
 //! - **What serde leaves out without a trace.** After a field of a tuple that `skip_serializing_if`
 //!   omits, the others move up. A flattened `None` comes back as `Some` if all its fields are
-//!   optional. Avoid both.
-//! - **What a type's own `Deserialize` does to stored data,** outside hidden types. It may clamp a
-//!   number, or normalize two keys of a map to one, which loses an entry.
+//!   optional. Avoid both. A skipped field comes back as its default, even if it had another value.
+//! - **What a type's own `Deserialize` does to stored data.** It may clamp a number, or normalize two
+//!   keys of a map to one, which loses an entry. Only in hidden types does that cause a warning.
 //! - **Which element of a set has become which.** If a collection comes back in another order, the
 //!   node only counts the values under each name.
 //! - **Why a hidden field is gone.** It counts as an `alias` if a new field has the same value, and as
 //!   skipped if it was empty and its struct uses `flatten`.
 //! - **The types that wrote earlier data.** A set reads a stored list, without its order and its
 //!   duplicates. A flattened map takes a stored field that is not marked as a default, and a new
-//!   field takes a stored entry of its name.
+//!   field takes a stored entry of its name. A newtype that has gained a field may read its stored
+//!   list `[7, 60]` as two fields. The node notices that, except in data from earlier releases of
+//!   this crate, in a flattened variant, and in a value without any name, text or integer.
 //!
 //! A member that gets a command that it cannot read stops until it is upgraded. One that reads
 //! other values than the rest is reported as [diverged](crate::divergence).

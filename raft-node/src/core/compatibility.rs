@@ -15,7 +15,7 @@ use crate::codec::{self, MAX_LARGE_VALUE};
 use crate::error::Reason;
 use crate::machine::Machine;
 use crate::machine::encoding::{self, Types};
-use crate::named::{self, Defaults, Schema};
+use crate::named::{self, Check, Defaults, Schema};
 use crate::replica::{Encoding, Envelope, Members, Trial};
 
 /// How many bytes a command may decode in search of defaults under `flatten`.
@@ -79,7 +79,9 @@ impl Compatibility {
                 named::rewrite_defaults::<M::Command>(bytes, &[], schemas, how, budget)
             },
             by_position: |bytes| {
-                encoding::by_position::<MAX_LARGE_VALUE, M::Command>(&named::decode(bytes).ok()?)
+                encoding::by_position::<MAX_LARGE_VALUE, M::Command>(
+                    &named::decode(bytes, Check::Values).ok()?,
+                )
             },
             by_name: |bytes| {
                 let command: M::Command = codec::decode(bytes).map_err(|_| Reason::Unreadable)?;

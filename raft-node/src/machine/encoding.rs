@@ -10,18 +10,20 @@
 //! ```
 
 use std::any::{TypeId, type_name};
+use std::collections::BTreeSet;
 use std::fmt;
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::io::{self, Read};
-use std::sync::Arc;
+use std::sync::{Arc, Mutex};
 
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
+use crate::alert::alert;
 use crate::codec;
 use crate::error::Reason;
 use crate::machine::{Image, Machine, StateMachine};
-use crate::named::{self, Defaults, Origins, Schema};
+use crate::named::{self, Check, Defaults, Origins, Schema};
 
 const MAGIC: [u8; 16] = *b"\xffraft-node-name\x01";
 
@@ -170,7 +172,7 @@ pub(crate) fn reads_back<T: Serialize + DeserializeOwned>(
 pub(crate) fn by_name<C: Serialize + DeserializeOwned>(command: &C) -> Result<Vec<u8>, String> {
     let encoded = named::encode_to_store(command, Origins::Skip).and_then(|it| {
         named::check_command_depth(&it.bytes)?;
-        named::read_back::<C>(&it.bytes, it.callers).map(|()| it.bytes)
+        named::read_back::<C>(&it.bytes, it.callers, Check::Values).map(|()| it.bytes)
     });
     encoded.map_err(|why| unreadable::<C>(&why))
 }
@@ -270,12 +272,30 @@ pub(crate) fn decode_command<M: Machine>(
 
 /// Decodes a value by name. The error offers [`Machine::IS_LENIENT`] only if that would help.
 fn decode_stored<M: Machine, T: Serialize + DeserializeOwned>(bytes: &[u8]) -> Result<T, String> {
-    named::decode(bytes).or_else(|why| {
+    tolerating_changes::<M, _>(|check| named::decode(bytes, check)).or_else(|why| {
         match named::without_panic(|| named::decode_leniently(bytes)) {
             Ok(value) if M::IS_LENIENT => Ok(value),
             Ok(_) => Err(format!("{why}. {RUN_THE_WRITER}. {BE_LENIENT}")),
             Err(why) => Err(format!("{why}. {RUN_THE_WRITER}")),
         }
+    })
+}
+
+/// Reads committed data. If only its values change, warns once for each state machine `M`.
+fn tolerating_changes<M, T>(
+    read: impl Fn(Check) -> Result<T, named::Error>,
+) -> Result<T, named::Error> {
+    static WARNED: Mutex<BTreeSet<&str>> = Mutex::new(BTreeSet::new());
+    read(Check::Values).or_else(|change| {
+        let (value, name) = (read(Check::Names)?, type_name::<M>());
+        if WARNED.lock().is_ok_and(|mut warned| warned.insert(name)) {
+            alert!(warn,
+                "`{name}` does not read its data exactly as it was written: {change}. The node goes on \
+                 with what it has read. If a type depends on the machine, as a local time does, \
+                 the members may diverge. See the documentation of `raft_node::upgrades`"
+            );
+        }
+        Ok(value)
     })
 }
 
@@ -314,7 +334,8 @@ pub(crate) fn image<S: StateMachine>(state: &S, readers: &Readers) -> io::Result
         let bytes = named::rewrite_defaults::<S>(&bytes, &origins, &others, defaults, SEARCH_BYTES)
             .unwrap_or(bytes);
         drop(origins);
-        named::read_back::<S>(&bytes, encoded.callers).map_err(invalid)?;
+        tolerating_changes::<S, _>(|check| named::read_back::<S>(&bytes, encoded.callers, check))
+            .map_err(invalid)?;
         to.write_all(&MAGIC)?;
         to.write_all(&(bytes.len() as u64).to_le_bytes())?;
         to.write_all(&bytes)

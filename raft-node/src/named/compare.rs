@@ -12,18 +12,20 @@ use super::hash::{hash, hash_bytes, mix};
 use super::origin::{Kind, Origin};
 use super::ser::Encoded;
 use super::value::{Part, Place, Value, unordered_hash};
-use super::{Error, only_in_one, unknown};
+use super::{Check, Error, NO_NAMES, only_in_one, unknown};
 
 /// Where a value lies, as the numbers of bytes that follow its end and its first token.
 pub(super) type Span = RangeInclusive<usize>;
 
-pub(super) const EVERYWHERE: &[Span] = &[0..=usize::MAX];
-
-/// Fails if a type that has read `written`, and then wrote `again`, has dropped or changed anything
-/// within the `spans`, which are in the order of the bytes.
-pub(super) fn nothing_lost(written: &[u8], spans: &[Span], again: &Encoded) -> Result<(), Error> {
-    let skipped = &again.skipped;
-    Comparison::Decoded { spans, skipped }.of_bytes(written, &again.bytes, &again.origins)
+/// Fails if a type that has read `written`, and then wrote `again`, has not preserved what `check`
+/// asks for within the `spans`, which are in the order of the bytes.
+pub(super) fn nothing_lost(written: &[u8], spans: &[Span], again: &Encoded, check: Check) -> Same {
+    Comparison::Decoded {
+        spans,
+        again,
+        check,
+    }
+    .of_bytes(written, &again.bytes, &again.origins)
 }
 
 /// Fails if another program reads `command` differently than this one. `read` and `theirs` are their
@@ -66,12 +68,13 @@ pub(crate) fn without_sign_of_zero(text: &str) -> &str {
 }
 
 /// What the second of two values is, and so what it may lack besides marked fields.
-#[derive(Clone, Copy, PartialEq, Eq)]
+#[derive(Clone, Copy)]
 enum Comparison<'s> {
-    /// This program's reading. Only the `spans` count, and it may lack the `skipped` fields.
+    /// This program's reading. Only the `spans` count, and it may lack the fields that it skips.
     Decoded {
         spans: &'s [Span],
-        skipped: &'s [&'static str],
+        again: &'s Encoded,
+        check: Check,
     },
     /// Another program's reading. That program has checked the fields of structs itself.
     Answered,
@@ -80,6 +83,7 @@ enum Comparison<'s> {
 }
 
 const NOT_A_KEY: &str = "a field, and not a key of a map,";
+const NOT_A_TUPLE: &str = "a list, and not several unnamed fields,";
 
 type Same = Result<(), Error>;
 
@@ -96,6 +100,23 @@ fn changed(field: &str) -> Error {
 impl Comparison<'_> {
     fn is_decoded(&self) -> bool {
         matches!(self, Comparison::Decoded { .. })
+    }
+
+    /// Whether values may differ, as long as no field or variant is lost.
+    fn is_of_names(&self) -> bool {
+        matches!(
+            self,
+            Comparison::Decoded {
+                check: Check::Names,
+                ..
+            }
+        )
+    }
+
+    /// Whether this part of the second value may be the tag of a variant with `#[serde(other)]`.
+    fn is_tag(&self, value: &Value) -> bool {
+        matches!((self, value.token), (Comparison::Decoded { again, .. }, Token::Text(text))
+            if again.tags.contains(&hash_bytes(text.as_bytes())))
     }
 
     fn of_bytes(&self, first: &[u8], second: &[u8], origins: &[Origin]) -> Same {
@@ -143,7 +164,7 @@ impl Comparison<'_> {
     /// Whether the second value, which begins with `parent`, may lack this part of the first.
     fn may_lack(&self, parent: Token, part: &Part) -> bool {
         match (self, parent) {
-            _ if part.value.is_default || *self == Comparison::Shared => true,
+            _ if part.value.is_default || matches!(self, Comparison::Shared) => true,
             _ if part.key.is_none() => false,
             // With `flatten`, serde does not say which fields it skips.
             (_, Token::Map) => {
@@ -152,16 +173,28 @@ impl Comparison<'_> {
                     Token::None | Token::Text("") | Token::Seq | Token::Map
                 ) && part.value.parts().next().is_none()
             }
-            (Comparison::Decoded { skipped, .. }, _) => skipped.contains(&part.name()),
+            (Comparison::Decoded { again, .. }, _) => again.skipped.contains(&part.name()),
             _ => true,
         }
     }
 
-    fn values(&self, first: &Value, second: &Value, field: &str) -> Same {
-        use Token::{Map, Seq, Struct, Unit, Variant};
+    fn values<'a>(&self, first: &Value<'a>, second: &Value<'a>, field: &'a str) -> Same {
+        use Token::{Map, Seq, Struct, Text, Unit, Variant};
         match (first.token, second.token) {
             _ if !self.concerns(first) => Ok(()),
             (Unit | Map | Struct, Unit | Map | Struct) => self.entries(first, second, field),
+            (Token::Some, _) | (_, Token::Some) if first.token != second.token => {
+                match [first, second].map(|it| it.clone().unwrapped()) {
+                    [first, second] if ![first.token, second.token].contains(&Token::Some) => {
+                        self.values(&first, &second, field)
+                    }
+                    _ => self.differ(field),
+                }
+            }
+            (Text(name), Text(other)) if name != other && self.is_tag(second) => {
+                Err(Error::new(unknown("variant", name)))
+            }
+            (Seq, Struct) => Err(Error::new(NO_NAMES)),
             (Variant(name), Variant(other)) if name != other && !self.may_be_alias(second) => {
                 Err(Error::new(unknown("variant", name)))
             }
@@ -169,25 +202,39 @@ impl Comparison<'_> {
                 self.elements(first, second, field)
             }
             (one, other) if one == other || self.meaning(first) == self.meaning(second) => Ok(()),
-            _ => Err(changed(field)),
+            _ => self.differ(field),
         }
     }
 
-    fn elements(&self, first: &Value, second: &Value, field: &str) -> Same {
+    fn differ(&self, field: &str) -> Same {
+        self.is_of_names()
+            .then_some(())
+            .ok_or_else(|| changed(field))
+    }
+
+    fn elements<'a>(&self, first: &Value<'a>, second: &Value<'a>, field: &'a str) -> Same {
         let kinds = [first.origin.kind, second.origin.kind];
         let is_other_kind = kinds[0].differs_from(kinds[1]);
         if is_other_kind && kinds.contains(&Kind::Set) {
             return Err(only_in_one(field, "a set"));
         }
+        let is_list = first.is_list() || kinds.contains(&Kind::List);
+        if is_list && kinds.contains(&Kind::TupleStruct) {
+            return Err(only_in_one(field, NOT_A_TUPLE));
+        }
+        // Names alone would also pair elements that have nothing to do with each other.
+        if self.is_of_names() && kinds[1] == Kind::Set {
+            return self.contents(first.parts(), second.parts(), second.token, field);
+        }
         // A tuple may have gained elements with defaults.
         let mut others = second.parts();
         for part in first.parts() {
-            let same = |other: &Part| self.values(&part.value, &other.value, field);
+            let same = |other: &Part<'a>| self.values(&part.value, &other.value, field);
             let Some(other) = others.next() else {
                 if self.may_lack(second.token, &part) || !self.concerns(&part.value) {
                     continue;
                 }
-                return Err(changed(field));
+                return self.differ(field);
             };
             let Err(error) = same(&other) else { continue };
             // Even a `Vec` may have been made from a `HashSet`.
@@ -204,7 +251,7 @@ impl Comparison<'_> {
         Ok(())
     }
 
-    fn entries(&self, first: &Value, second: &Value, field: &str) -> Same {
+    fn entries<'a>(&self, first: &Value<'a>, second: &Value<'a>, field: &'a str) -> Same {
         let key = |it: &Part| it.key.as_ref().map_or(0, Value::unordered_hash);
         // The keys `(1, 2)` and `(2, 1)` have the same hash, so neither is paired.
         let mut places: HashMap<u64, Option<Place>> = HashMap::new();
@@ -243,7 +290,19 @@ impl Comparison<'_> {
             .iter()
             .filter_map(|it| first.parts_from(*it).next());
         let others = second.parts().filter(|it| places.contains_key(&key(it)));
-        self.contents(parts, others, second.token, field)
+        // A key that is data names no field, and may be written in another way.
+        let has_data = self.is_of_names() && second.parts().any(|it| it.key_kind == Kind::Entry);
+        let without_name = |mut part: Part<'a>| {
+            part.key
+                .take_if(|key| has_data && matches!(key.token, Token::Text(_)));
+            part
+        };
+        self.contents(
+            parts.map(without_name),
+            others.map(without_name),
+            second.token,
+            field,
+        )
     }
 
     /// Compares how often each token occurs under each path of names.
@@ -257,6 +316,8 @@ impl Comparison<'_> {
         let mut counts: HashMap<(u64, u64), Count> = HashMap::new();
         let root = Path {
             hash: 0,
+            parent: 0,
+            is_named: false,
             field,
             is_optional: false,
         };
@@ -264,10 +325,11 @@ impl Comparison<'_> {
             self.walk(parent, &part, root, &mut |path, value, _| {
                 let count = counts.entry((path.hash, self.meaning(value))).or_default();
                 let is_compared = self.concerns(value) && !self.may_be_alias(value);
-                count.field = path.field;
+                count.path = path;
                 count.is_compared |= is_compared;
                 count.written += 1;
                 count.marked += u32::from(value.is_default);
+                count.lists += u32::from(value.is_list());
                 count.required += u32::from(is_compared && !path.is_optional);
             });
         }
@@ -275,8 +337,17 @@ impl Comparison<'_> {
             self.walk(parent, &other, root, &mut |path, value, key_kind| {
                 let count = counts.entry((path.hash, self.meaning(value))).or_default();
                 count.read += 1;
+                count.tuples += u32::from(value.origin.kind == Kind::TupleStruct);
                 count.entries += u32::from(key_kind == Kind::Entry);
+                count.is_variant |= self.is_tag(value) || matches!(value.token, Token::Variant(_));
             });
+        }
+        let is_misread = |it: &&Count| it.lists + it.tuples > it.written.max(it.read);
+        if let Some(count) = counts.values().find(is_misread) {
+            return Err(only_in_one(count.path.field, NOT_A_TUPLE));
+        }
+        if self.is_of_names() {
+            compare_only_names(&mut counts);
         }
         let (mut grown, mut spare) = (HashSet::new(), HashMap::<u64, u32>::new());
         for ((path, meaning), count) in counts.iter().filter(|(_, it)| it.read > it.written) {
@@ -286,16 +357,16 @@ impl Comparison<'_> {
         for ((path, meaning), count) in counts.iter().filter(|(_, it)| it.is_compared) {
             if self.is_decoded() && count.marked > 0 && count.marked + count.entries > count.written
             {
-                return Err(only_in_one(count.field, NOT_A_KEY));
+                return Err(only_in_one(count.path.field, NOT_A_KEY));
             }
             if count.read < count.written && grown.contains(path) {
-                return Err(changed(count.field));
+                return Err(changed(count.path.field));
             }
             if count.read < count.required {
                 // An alias moves data to another path.
                 let spare = spare.entry(*meaning).or_default();
                 let left = spare.checked_sub(count.required - count.read);
-                *spare = left.ok_or_else(|| match count.field {
+                *spare = left.ok_or_else(|| match count.path.field {
                     name if name == field => changed(field),
                     name => Error::new(unknown("field", name)),
                 })?;
@@ -313,14 +384,16 @@ impl Comparison<'_> {
         visit: &mut dyn FnMut(Path<'a>, &Value, Kind),
     ) {
         path.is_optional |= self.may_lack(parent, part);
+        (path.parent, path.is_named) = (path.hash, !part.name().is_empty());
         if let Token::Variant(_) = parent {
             path.hash = parent.form(path.hash);
         }
-        if !part.name().is_empty() {
+        if path.is_named {
             path.field = part.name();
         }
         let key = part.key.iter().filter(|_| part.name().is_empty());
         for value in key.chain([&part.value]) {
+            let value = &value.clone().unwrapped();
             path.hash = mix(path.hash, hash_bytes(part.name().as_bytes()));
             visit(path, value, part.key_kind);
             value
@@ -330,10 +403,42 @@ impl Comparison<'_> {
     }
 }
 
+/// Leaves only those counts to be compared that show a lost field or variant.
+fn compare_only_names(counts: &mut HashMap<(u64, u64), Count>) {
+    let mut totals: HashMap<u64, Count> = HashMap::new();
+    let mut new_structs = HashSet::new();
+    for ((path, meaning), count) in &*counts {
+        if *meaning == Token::Unit.form(0) && count.read > count.written {
+            new_structs.insert(*path);
+        }
+        let total = totals.entry(*path).or_default();
+        total.written += count.written;
+        total.required += count.required;
+        total.read += count.read;
+        total.is_variant |= count.is_variant;
+    }
+    for ((path, meaning), count) in counts {
+        let total = &totals[path];
+        // A set drops duplicates, and their fields with them.
+        let is_parent_there = totals.get(&count.path.parent).is_none_or(|parent| {
+            parent.read >= parent.written || parent.read > 0 && total.read == 0
+        });
+        let lacks_field = count.path.is_named && total.read < total.required && is_parent_there;
+        let lacks_variant = total.is_variant && count.read == 0;
+        // Serde matches the elements of a list to the fields of a struct by position.
+        let has_no_names = *meaning == Token::Seq.form(0) && new_structs.contains(path);
+        count.is_compared &= lacks_field || lacks_variant || has_no_names || count.marked > 0;
+    }
+}
+
 /// The way to a value, without the positions in lists.
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, Default)]
 struct Path<'a> {
     hash: u64,
+    /// The hash of the path to the enclosing value.
+    parent: u64,
+    /// Whether the last step is a name.
+    is_named: bool,
     /// The last name.
     field: &'a str,
     /// Whether it leads through a part that the second value may lack.
@@ -343,13 +448,17 @@ struct Path<'a> {
 /// How often one token occurs under one path.
 #[derive(Default)]
 struct Count<'a> {
-    field: &'a str,
+    path: Path<'a>,
     is_compared: bool,
-    /// In the first value: in all, with a mark, and where it must not be missing.
+    /// Whether it is a variant or a tag in the second value.
+    is_variant: bool,
+    /// In the first value: in all, with a mark, as a known list, and where it must not be missing.
     written: u32,
     marked: u32,
+    lists: u32,
     required: u32,
-    /// In the second value: in all, and as an entry of a map.
+    /// In the second value: in all, as a tuple struct, and as an entry of a map.
     read: u32,
+    tuples: u32,
     entries: u32,
 }

@@ -10,16 +10,30 @@ use serde::Serialize;
 use serde::de::value::BorrowedStrDeserializer;
 use serde::de::{self, DeserializeOwned, DeserializeSeed, Visitor};
 
-use super::compare::{EVERYWHERE, Span, nothing_lost};
+use super::compare::{Span, nothing_lost};
 use super::format::{Reader, Token, deeper, fits_f32, is_readable};
-use super::marks::without_marked;
+use super::marks::{find_spans, without_marked, without_some};
 use super::ser::{Encoded, Origins, encode_like};
-use super::value::is_equal;
-use super::{Error, unknown};
+use super::value::{Value, is_equal};
+use super::{Check, Error, NO_NAMES, unknown};
 
-/// Decodes a value. Fails if `T` would drop or round any of the data.
-pub(crate) fn decode<T: Serialize + DeserializeOwned>(bytes: &[u8]) -> Result<T, Error> {
-    let mut decoder = Decoder::new(bytes);
+/// Decodes a value. Fails if `T` would not preserve what `check` asks for.
+pub(crate) fn decode<T: Serialize + DeserializeOwned>(
+    bytes: &[u8],
+    check: Check,
+) -> Result<T, Error> {
+    decode_hiding_marks(bytes, check).or_else(|error| {
+        // The writer may have had an `Option<T>` where this program has a `T`.
+        let value = without_some(bytes).and_then(|it| decode_hiding_marks(&it, check).ok());
+        value.ok_or(error)
+    })
+}
+
+fn decode_hiding_marks<T: Serialize + DeserializeOwned>(
+    bytes: &[u8],
+    check: Check,
+) -> Result<T, Error> {
+    let mut decoder = Decoder::new(bytes, check);
     let error = match decoder.checked(bytes) {
         Ok((value, _)) => return Ok(value),
         Err(error) if decoder.asked == Asked::Buffer => error,
@@ -27,15 +41,14 @@ pub(crate) fn decode<T: Serialize + DeserializeOwned>(bytes: &[u8]) -> Result<T,
     };
     // A buffer takes all marked values, also those for which the type has no field.
     for shorter in without_marked(bytes) {
-        if let Ok((value, _)) = Decoder::new(&shorter).checked(&shorter)
-            && nothing_lost(
-                bytes,
-                EVERYWHERE,
-                &encode_like(&value, bytes, Origins::Skip)?,
-            )
-            .is_ok()
-        {
-            return Ok(value);
+        if let Ok((value, _)) = Decoder::new(&shorter, check).checked(&shorter) {
+            // If the type has such a field after all, its own default must be the same.
+            let mut marked = Vec::new();
+            find_spans(&Value::parse(bytes)?, &mut marked);
+            let again = encode_like(&value, bytes, Origins::Skip)?;
+            if nothing_lost(bytes, &marked, &again, Check::Values).is_ok() {
+                return Ok(value);
+            }
         }
     }
     Err(error)
@@ -46,8 +59,9 @@ pub(crate) fn decode<T: Serialize + DeserializeOwned>(bytes: &[u8]) -> Result<T,
 pub(crate) fn read_back<T: Serialize + DeserializeOwned>(
     bytes: &[u8],
     callers: u64,
+    check: Check,
 ) -> Result<(), Error> {
-    let mut decoder = Decoder::new(bytes);
+    let mut decoder = Decoder::new(bytes, check);
     decoder.is_own = true;
     match decoder.checked::<T>(bytes)?.1 {
         Some(again) if again != callers => Err(Error::new(
@@ -62,8 +76,7 @@ pub(crate) fn read_back<T: Serialize + DeserializeOwned>(
 pub(super) fn changes_type<T: Serialize + DeserializeOwned>(
     written: &Encoded,
 ) -> Result<bool, Error> {
-    let mut decoder = Decoder::new(&written.bytes);
-    decoder.is_lenient = true;
+    let mut decoder = Decoder::new(&written.bytes, Check::Nothing);
     let value: T = decoder.whole()?;
     Ok(decoder.asked == Asked::Buffer
         && encode_like(&value, &written.bytes, Origins::Skip)?.callers != written.callers)
@@ -71,19 +84,17 @@ pub(super) fn changes_type<T: Serialize + DeserializeOwned>(
 
 /// Decodes a value for display. It may lack fields that were under `tag`, `untagged` or `flatten`.
 pub(crate) fn decode_to_show<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, Error> {
-    Decoder::new(bytes).whole()
+    Decoder::new(bytes, Check::Names).whole()
 }
 
 /// Decodes a value, and skips the fields that `T` lacks.
 pub(crate) fn decode_leniently<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, Error> {
-    let mut decoder = Decoder::new(bytes);
-    decoder.is_lenient = true;
-    decoder.whole()
+    Decoder::new(bytes, Check::Nothing).whole()
 }
 
 /// Whether the first release of this decoder, which had no `deserialize_any`, can read the value.
 pub(crate) fn fits_first_decoder<T: DeserializeOwned>(bytes: &[u8]) -> bool {
-    let mut decoder = Decoder::new(bytes);
+    let mut decoder = Decoder::new(bytes, Check::Values);
     decoder.whole::<T>().is_ok() && decoder.asked == Asked::Types && !decoder.is_readable
 }
 
@@ -94,7 +105,7 @@ struct Decoder<'a> {
     field: Option<&'a str>,
     /// The name of the struct that was entered last.
     within: Name,
-    is_lenient: bool,
+    check: Check,
     /// Whether this program has written the value, and so has all its marked fields.
     is_own: bool,
     is_readable: bool,
@@ -118,18 +129,22 @@ type Name = &'static str;
 type Names = Option<&'static [Name]>;
 
 impl<'a> Decoder<'a> {
-    fn new(bytes: &'a [u8]) -> Self {
+    fn new(bytes: &'a [u8], check: Check) -> Self {
         Decoder {
-            reader: Reader::new(bytes),
+            reader: Reader::with_lookahead(bytes),
             depth: 0,
             field: Some(""),
             within: "?",
-            is_lenient: false,
+            check,
             is_own: false,
             is_readable: is_readable(bytes),
             asked: Asked::Types,
             buffered: Vec::new(),
         }
+    }
+
+    fn is_lenient(&self) -> bool {
+        self.check == Check::Nothing
     }
 
     fn whole<T: DeserializeOwned>(&mut self) -> Result<T, Error> {
@@ -146,15 +161,15 @@ impl<'a> Decoder<'a> {
         if self.asked != Asked::Buffer {
             return Ok((value, None));
         }
-        // A flattened map may have taken a marked field. Only the origins show that.
-        if self.is_own || !self.reader.has_seen_mark {
+        // Only the origins show that a flattened map has taken a marked field, or a tuple a list.
+        if self.is_own || !(self.reader.has_seen_mark || self.reader.has_seen_padding) {
             let again = encode_like(&value, bytes, Origins::Skip)?;
             if is_equal(bytes, &again.bytes) {
                 return Ok((value, Some(again.callers)));
             }
         }
         let again = encode_like(&value, bytes, Origins::Record)?;
-        nothing_lost(bytes, &self.buffered, &again)?;
+        nothing_lost(bytes, &self.buffered, &again, self.check)?;
         Ok((value, Some(again.callers)))
     }
 
@@ -192,7 +207,7 @@ impl<'a> Decoder<'a> {
             Token::None => visitor.visit_none(),
             Token::Some => visitor.visit_some(&mut *self),
             // Serde would match the elements to the fields by position.
-            Token::Seq if fields.is_some() => Err(Error::new("the data has no names of fields")),
+            Token::Seq if fields.is_some() => Err(Error::new(NO_NAMES)),
             Token::Seq => {
                 let mut elements = Elements(self, false);
                 let value = visitor.visit_seq(&mut elements);
@@ -237,7 +252,7 @@ impl<'a> Decoder<'a> {
                     .push(self.reader.rest.len()..=self.reader.rest.len());
                 Ok(())
             }
-            Some(field) if !self.is_lenient => Err(Error::new(unknown("field", field))),
+            Some(field) if !self.is_lenient() => Err(Error::new(unknown("field", field))),
             _ => self.reader.skip(self.depth),
         }
     }
@@ -249,7 +264,7 @@ impl<'a> Decoder<'a> {
             token,
             Token::F64(_) | Token::Unsigned(_) | Token::Negative(_)
         );
-        if may_round && !self.is_lenient && !token.exact_float().is_some_and(fits) {
+        if may_round && self.check == Check::Values && !token.exact_float().is_some_and(fits) {
             return Err(Error::new("a number would be rounded"));
         }
         self.visit(token, None, to)
@@ -257,8 +272,8 @@ impl<'a> Decoder<'a> {
 }
 
 macro_rules! as_stored {
-    ($($method:ident($($type:ty),*))+) => {$(
-        fn $method<V: Visitor<'a>>(self, $(_: $type,)* visitor: V) -> Result<V::Value, Error> {
+    ($($method:ident())+) => {$(
+        fn $method<V: Visitor<'a>>(self, visitor: V) -> Result<V::Value, Error> {
             self.next(None, visitor)
         }
     )+};
@@ -271,9 +286,36 @@ impl<'a> de::Deserializer<'a> for &mut Decoder<'a> {
         deserialize_bool() deserialize_char() deserialize_str() deserialize_string()
         deserialize_i8() deserialize_i16() deserialize_i32() deserialize_i64() deserialize_i128()
         deserialize_u8() deserialize_u16() deserialize_u32() deserialize_u64() deserialize_u128()
-        deserialize_bytes() deserialize_byte_buf()
-        deserialize_option() deserialize_seq()
-        deserialize_tuple(usize) deserialize_tuple_struct(Name, usize)
+        deserialize_bytes() deserialize_byte_buf() deserialize_seq()
+    }
+
+    fn deserialize_option<V: Visitor<'a>>(self, visitor: V) -> Result<V::Value, Error> {
+        if self.reader.is_at_option() {
+            return self.next(None, visitor);
+        }
+        // The writer had a `T` here.
+        let outer = self.depth;
+        self.depth = deeper(outer)?;
+        let value = visitor.visit_some(&mut *self);
+        self.depth = outer;
+        value
+    }
+
+    fn deserialize_tuple<V: Visitor<'a>>(self, _: usize, visitor: V) -> Result<V::Value, Error> {
+        if self.reader.is_among_lists() {
+            // The type may be a newtype that has gained a field. The comparison decides.
+            return self.deserialize_any(visitor);
+        }
+        self.next(None, visitor)
+    }
+
+    fn deserialize_tuple_struct<V: Visitor<'a>>(
+        self,
+        _: Name,
+        length: usize,
+        to: V,
+    ) -> Result<V::Value, Error> {
+        self.deserialize_tuple(length, to)
     }
 
     fn deserialize_f32<V: Visitor<'a>>(self, visitor: V) -> Result<V::Value, Error> {
@@ -359,7 +401,7 @@ impl<'a> de::Deserializer<'a> for &mut Decoder<'a> {
         let outer = self.depth;
         self.depth = deeper(outer)?;
         let value = match self.reader.token()? {
-            Token::Variant(variant) if self.is_lenient || variants.contains(&variant) => {
+            Token::Variant(variant) if self.is_lenient() || variants.contains(&variant) => {
                 visitor.visit_enum(Variant(self, variant))
             }
             // `#[serde(other)]` would turn it into another variant.
@@ -385,7 +427,7 @@ impl Elements<'_, '_> {
     }
 
     fn end<T>(mut self, value: T) -> Result<T, Error> {
-        while !self.has_ended() && (self.0.reader.take_default() || self.0.is_lenient) {
+        while !self.has_ended() && (self.0.reader.take_default() || self.0.is_lenient()) {
             self.0.reader.skip(self.0.depth)?;
         }
         if self.has_ended() {
@@ -456,7 +498,7 @@ impl<'a> de::MapAccess<'a> for Fields<'_, 'a> {
             let is_default = self.0.reader.take_default();
             self.0.field = (!is_default).then_some(name);
             // The type may have `deny_unknown_fields`, so it does not get to see what we may skip.
-            let may_skip = is_default || self.0.is_lenient;
+            let may_skip = is_default || self.0.is_lenient();
             if !may_skip || self.1.is_none_or(|known| known.contains(&name)) {
                 return key
                     .deserialize(BorrowedStrDeserializer::new(name))
@@ -495,8 +537,8 @@ impl<'a> de::VariantAccess<'a> for Variant<'_, 'a> {
         seed.deserialize(self.0)
     }
 
-    fn tuple_variant<V: Visitor<'a>>(self, _: usize, visitor: V) -> Result<V::Value, Error> {
-        self.0.next(None, visitor)
+    fn tuple_variant<V: Visitor<'a>>(self, length: usize, visitor: V) -> Result<V::Value, Error> {
+        de::Deserializer::deserialize_tuple(self.0, length, visitor)
     }
 
     fn struct_variant<V: Visitor<'a>>(

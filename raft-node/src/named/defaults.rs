@@ -177,9 +177,13 @@ impl Search<'_> {
         if !value.token.has_parts() {
             return;
         }
+        let id = self.schema.content(id);
         let (shape, family) = (self.schema.shape(id), family(value, within));
         for (at, part) in value.parts().enumerate() {
-            let inner = shape.part(value.token, at, part.name());
+            let inner = match value.token {
+                Token::Some => Some(id),
+                token => shape.part(token, at, part.name()),
+            };
             let is_unknown = inner.is_none() && matches!(shape, Shape::Struct(_) | Shape::Unit);
             // Serde makes a missing option `None` even if the type never expects that.
             let may_be_unknown = *shape == Shape::Opaque
@@ -191,7 +195,7 @@ impl Search<'_> {
                 }
                 Token::Seq if may_be_unknown => match value.origin.kind {
                     Kind::List | Kind::Set => None,
-                    Kind::Tuple => Some(Class::Field),
+                    Kind::Tuple | Kind::TupleStruct => Some(Class::Field),
                     _ => Some(Class::MaybeElement),
                 },
                 _ if !is_unknown && !may_be_unknown => None,
@@ -234,7 +238,7 @@ fn write<'a>(
     plan: (&BTreeSet<Field>, Defaults),
     to: &mut Writer<'a>,
 ) {
-    to.token(value.token);
+    value.write_token(to);
     if !value.token.has_parts() {
         return;
     }

@@ -17,7 +17,17 @@ pub(crate) fn misfit(bytes: &[u8], ours: &Schema, theirs: &Schema) -> Option<Str
     find(&Value::parse(bytes).ok()?, (ours, 0), (theirs, 0), "")
 }
 
-fn find<'s>(value: &Value, ours: Type, theirs: Type<'s>, mut within: &'s str) -> Option<String> {
+fn find<'s>(
+    value: &Value,
+    ours: Type<'s>,
+    theirs: Type<'s>,
+    mut within: &'s str,
+) -> Option<String> {
+    let value = &value.clone().unwrapped();
+    let [ours, theirs] = [ours, theirs].map(|(schema, id)| match value.token {
+        Token::None | Token::Some => (schema, id),
+        _ => (schema, schema.content(id)),
+    });
     let (own, shape) = (ours.0.shape(ours.1), theirs.0.shape(theirs.1));
     if let Shape::Struct(parts) | Shape::Enum(parts) = shape {
         within = &parts.name;

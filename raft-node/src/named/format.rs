@@ -14,6 +14,11 @@
 //!
 //! A name is spelled out once: 1, length, text. After that, the first name is 2, the second 3, and so
 //! on. Names of types are not stored.
+//!
+//! A list and a tuple have the same tag. So a newtype with the list `[7, 60]` would look like one that
+//! has gained a field. To tell them apart, a number may have *padding*: needless zero bytes, which
+//! all releases accept. One such byte says that the sequences before the next number are lists. Two
+//! more, in the first number, say that of the sequences before it. Only doubtful lists get padding.
 
 use std::rc::Rc;
 
@@ -105,18 +110,27 @@ pub(super) fn is_readable(bytes: &[u8]) -> bool {
 pub(super) struct Writer<'a> {
     pub(super) bytes: Vec<u8>,
     names: Vec<&'a str>,
+    /// The position that follows the last number, or 0 before the first.
+    after_number: usize,
+    /// Whether the sequences since the last number are lists, if any has said so.
+    are_lists: Option<bool>,
 }
 
 impl<'a> Writer<'a> {
     pub(super) fn new(is_readable: bool, capacity: usize) -> Self {
         let mut bytes = Vec::with_capacity(capacity);
         bytes.extend(is_readable.then_some(READABLE));
-        let names = Vec::new();
-        Writer { bytes, names }
+        Writer {
+            bytes,
+            ..Writer::default()
+        }
     }
 
     /// Returns the bytes. A large value gives its spare capacity back.
     pub(super) fn finish(mut self) -> Vec<u8> {
+        if self.are_lists == Some(true) {
+            self.pad();
+        }
         self.bytes.shrink_to(4096);
         self.bytes
     }
@@ -126,12 +140,42 @@ impl<'a> Writer<'a> {
         self.bytes.push(DEFAULT);
     }
 
+    /// Says whether the sequence that has just begun is a list, and not a tuple.
+    pub(super) fn mark_list(&mut self, is_list: bool) {
+        self.are_lists = Some(is_list && self.are_lists != Some(false));
+    }
+
+    /// Whether lists have begun before the first number, which then needs padding.
+    fn owes_padding(&self) -> bool {
+        self.after_number == 0 && self.are_lists == Some(true)
+    }
+
+    fn pad(&mut self) {
+        if self.after_number > 0 {
+            self.bytes[self.after_number - 1] |= 0x80;
+            self.bytes.insert(self.after_number, 0);
+            self.after_number += 1;
+        }
+    }
+
     fn number(&mut self, mut number: u128) {
+        // A reader accepts at most 19 bytes.
+        let has_room = number <= u64::MAX.into();
+        let owes_padding = self.owes_padding() && has_room;
+        if self.are_lists == Some(true) {
+            self.pad();
+        }
         while number >= 0x80 {
             self.bytes.push(number.to_le_bytes()[0] | 0x80);
             number >>= 7;
         }
         self.bytes.push(number.to_le_bytes()[0]);
+        self.after_number = self.bytes.len();
+        self.are_lists = (!has_room).then_some(false);
+        if owes_padding {
+            self.pad();
+            self.pad();
+        }
     }
 
     fn slice(&mut self, tag: u8, bytes: &[u8]) {
@@ -153,7 +197,9 @@ impl<'a> Writer<'a> {
         match token {
             Token::Unit => self.bytes.push(0),
             Token::Bool(value) => self.bytes.push(1 + u8::from(value)),
-            Token::Unsigned(number) if number <= u128::from(u8::MAX - SMALL) => {
+            Token::Unsigned(number)
+                if number <= u128::from(u8::MAX - SMALL) && !self.owes_padding() =>
+            {
                 self.bytes.push(SMALL + number.to_le_bytes()[0]);
             }
             Token::Unsigned(number) => {
@@ -210,7 +256,7 @@ impl<'a> Writer<'a> {
     }
 
     pub(super) fn end_struct(&mut self) {
-        self.bytes.push(0);
+        self.number(0);
     }
 }
 
@@ -224,6 +270,9 @@ pub(super) struct Reader<'a> {
     /// The number of sequences, maps, structs and skipped keys so far. Each has an origin.
     pub(super) origins: usize,
     pub(super) has_seen_mark: bool,
+    /// The bytes of padding in the last number, or `None` before the first.
+    padding: Option<u8>,
+    pub(super) has_seen_padding: bool,
 }
 
 impl<'a> Reader<'a> {
@@ -234,14 +283,35 @@ impl<'a> Reader<'a> {
             all_names: None,
             origins: 0,
             has_seen_mark: false,
+            padding: None,
+            has_seen_padding: false,
         }
+    }
+
+    /// Like `new`, but looks ahead for the padding of the first number.
+    pub(super) fn with_lookahead(bytes: &'a [u8]) -> Self {
+        let mut ahead = Reader::new(bytes);
+        while ahead.padding.is_none() && !ahead.rest.is_empty() {
+            if !ahead.take_end() && !ahead.take_default() && ahead.token() == Ok(Token::Struct) {
+                let _ = ahead.name();
+            }
+        }
+        Reader {
+            padding: ahead.padding.map(|bytes| bytes / 2),
+            ..Reader::new(bytes)
+        }
+    }
+
+    /// Whether padding shows that a sequence at this place is a list.
+    pub(super) fn is_among_lists(&self) -> bool {
+        self.padding.is_some_and(|bytes| bytes % 2 == 1)
     }
 
     /// A reader at the start of `bytes`, which this one has read, that knows all their names.
     pub(super) fn rewound(self, bytes: &'a [u8]) -> Self {
         Reader {
             all_names: Some(self.names.into()),
-            ..Reader::new(bytes)
+            ..Reader::with_lookahead(bytes)
         }
     }
 
@@ -253,11 +323,15 @@ impl<'a> Reader<'a> {
     }
 
     fn number(&mut self) -> Result<u128, Error> {
-        let mut number = 0;
+        let (mut number, mut padding) = (0, 0);
         for shift in (0..128).step_by(7) {
             let [byte] = self.array()?;
             number |= u128::from(byte & 0x7f) << shift;
+            let is_zero = shift > 0 && matches!(byte, 0 | 0x80);
+            padding = if is_zero { padding + 1 } else { 0 };
             if byte < 0x80 {
+                self.padding = Some(padding);
+                self.has_seen_padding |= padding > 0;
                 return Ok(number);
             }
         }
@@ -321,6 +395,11 @@ impl<'a> Reader<'a> {
                 None => Err(Error::malformed()),
             },
         }
+    }
+
+    /// Whether `None`, `Some` or a unit is next. Serde reads a unit as `None`.
+    pub(super) fn is_at_option(&self) -> bool {
+        matches!(self.rest.first(), Some(0 | 9 | 10))
     }
 
     /// Consumes the end of a sequence or a map, if that is next.

@@ -1,10 +1,11 @@
-//! Hides values that are marked as defaults from a type that has no place for them.
+//! Hides marked defaults and the `Some` of options from a type that has no place for them.
 //!
 //! Where serde buffers a value, the decoder cannot see which fields the type has. A marked field
 //! would then make a tuple too long, or end up in a flattened map.
 
 use std::collections::BTreeSet;
 
+use super::compare::Span;
 use super::format::{Token, Writer, is_readable};
 use super::value::{Part, Value};
 
@@ -26,11 +27,36 @@ pub(super) fn without_marked(bytes: &[u8]) -> impl Iterator<Item = Vec<u8>> {
         all.into_iter()
             .chain(singles)
             .map(move |(single, is_hidden)| {
+                let hides = &|it| (Some(it) == single) == is_hidden;
                 let mut to = Writer::new(is_readable(bytes), bytes.len());
-                write(&value, &|it| (Some(it) == single) == is_hidden, &mut to);
-                to.bytes
+                write(value.clone(), hides, |it| it, &mut to);
+                to.finish()
             })
     })
+}
+
+/// An encoded value in which each `Some(x)` has become `x`, if it has any. Both `T` and `Option<T>`
+/// read that.
+pub(super) fn without_some(bytes: &[u8]) -> Option<Vec<u8>> {
+    let mut to = Writer::new(is_readable(bytes), bytes.len());
+    write(
+        Value::parse(bytes).ok()?,
+        &|_| false,
+        Value::unwrapped,
+        &mut to,
+    );
+    Some(to.finish()).filter(|it| it != bytes)
+}
+
+/// Adds the spans of the marked values.
+pub(super) fn find_spans(value: &Value, spans: &mut Vec<Span>) {
+    if value.is_default {
+        return spans.push(value.end..=value.start());
+    }
+    let parts = value
+        .parts()
+        .flat_map(|it| it.key.into_iter().chain([it.value]));
+    parts.for_each(|it| find_spans(&it, spans));
 }
 
 /// The field that the part at this position is, if it is marked.
@@ -47,20 +73,26 @@ pub(super) fn find_marked<'a>(value: &Value<'a>, marked: &mut BTreeSet<Field<'a>
     }
 }
 
-fn write<'a>(value: &Value<'a>, hides: &dyn Fn(Field<'a>) -> bool, to: &mut Writer<'a>) {
+fn write<'a>(
+    value: Value<'a>,
+    hides: &dyn Fn(Field<'a>) -> bool,
+    convert: fn(Value<'a>) -> Value<'a>,
+    to: &mut Writer<'a>,
+) {
+    let value = convert(value);
     if value.is_default {
         to.mark_default();
     }
-    to.token(value.token);
+    value.write_token(to);
     for (at, part) in value.parts().enumerate() {
         match (marked_field(at, &part).is_some_and(hides), &part.key) {
             (true, None) => break,
             (true, Some(_)) => continue,
             (false, None) => {}
             (false, Some(_)) if value.token == Token::Struct => to.name(part.name()),
-            (false, Some(key)) => write(key, hides, to),
+            (false, Some(key)) => write(key.clone(), hides, convert, to),
         }
-        write(&part.value, hides, to);
+        write(part.value, hides, convert, to);
     }
     to.close(value.token);
 }

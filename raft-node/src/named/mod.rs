@@ -9,7 +9,7 @@
 //! | `compare` | whether two encoded values say the same |
 //! | `fingerprint` | checksums that do not depend on the order of fields |
 //! | `defaults` | finds the fields that an older program may ignore |
-//! | `marks` | hides such fields from a type that lacks them |
+//! | `marks` | hides such fields, and the `Some` of an option, from a type that lacks them |
 //! | `origin` | what the bytes leave out about Rust types: list or set, field or key |
 //! | `schema`, `trace` | the part of a type that can be seen without a value |
 //! | `fit` | whether the schema of an absent member shows that it cannot read a value |
@@ -46,6 +46,18 @@ pub(crate) use schema::Schema;
 pub(crate) use ser::{Origins, encode, encode_compactly, encode_to_store, skips_fields};
 pub(crate) use value::{check_command_depth, is_equal};
 
+/// What a type must preserve of the data that it reads.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Check {
+    Nothing,
+    /// Every field and variant. This is for committed data, where a refusal stops the node.
+    Names,
+    /// The values too. This is for a new command, where a refusal costs only that command.
+    Values,
+}
+
+const NO_NAMES: &str = "the data has no names of fields";
+
 /// A hash of a value's names and contents, in any order.
 pub(crate) fn content_hash<T: serde::Serialize>(value: &T) -> Option<u64> {
     value::unordered_hash(&encode(value).ok()?).ok()
@@ -59,7 +71,8 @@ where
     T: serde::Serialize + serde::de::DeserializeOwned,
 {
     without_panic(|| {
-        let mut again = ser::encode_like(&decode::<T>(bytes)?, bytes, Origins::Record)?;
+        let mut again =
+            ser::encode_like(&decode::<T>(bytes, Check::Values)?, bytes, Origins::Record)?;
         again
             .bytes
             .extend(again.origins.iter().map(|it| it.kind as u8));

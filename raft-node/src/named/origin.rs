@@ -16,6 +16,11 @@ pub(super) fn known_kind<'a>(declared: &'a str, read: &str) -> Option<&'a str> {
     ([LIST, SET, NUMBER].contains(&name) && name == short_name(read)).then_some(name)
 }
 
+/// Whether this type is a plain list or set, which can hold nothing but its elements.
+pub(super) fn is_collection(name: &str) -> bool {
+    matches!(short_name(name), LIST | SET)
+}
+
 /// Shortens a result of [`std::any::type_name`]: no modules, parameters or pointers, and one name
 /// for all types that hold the same values.
 fn short_name(name: &str) -> &str {
@@ -49,13 +54,26 @@ pub(super) enum Kind {
     Field = 6,
     /// A key that is data.
     Entry = 7,
+    /// A struct or a variant with several unnamed fields.
+    TupleStruct = 8,
 }
 
 impl Kind {
     pub(super) fn from_byte(byte: u8) -> Self {
-        use Kind::{Entry, Field, InnerList, List, Other, Set, Tuple};
-        let mut all = [Other, List, InnerList, Set, Tuple, Field, Entry].into_iter();
-        all.find(|it| *it as u8 == byte).unwrap_or_default()
+        use Kind::{Entry, Field, InnerList, List, Other, Set, Tuple, TupleStruct};
+        let all = [
+            Other,
+            List,
+            InnerList,
+            Set,
+            Tuple,
+            Field,
+            Entry,
+            TupleStruct,
+        ];
+        all.into_iter()
+            .find(|it| *it as u8 == byte)
+            .unwrap_or_default()
     }
 
     /// The kind of a sequence that the type `declared` has written from a `source`.
@@ -66,6 +84,16 @@ impl Kind {
             _ if source.ends_with("Vec<serde_json::value::Value>") => Kind::List,
             (_, LIST) => Kind::InnerList,
             _ => Kind::Other,
+        }
+    }
+
+    /// The kind of a tuple that the type `declared` has written. An `untagged` enum writes its
+    /// variants as plain tuples.
+    pub(super) fn of_tuple(declared: &str) -> Self {
+        if declared.contains(['(', '[']) {
+            Kind::Tuple
+        } else {
+            Kind::TupleStruct
         }
     }
 

@@ -1,6 +1,7 @@
 //! A description of what a type can read.
 
 use std::collections::BTreeSet;
+use std::iter::successors;
 
 use serde::{Deserialize, Serialize};
 
@@ -101,6 +102,15 @@ impl Schema {
         Id::MAX
     }
 
+    /// Looks through newtypes and options, because `T` and `Option<T>` read each other's values.
+    pub(super) fn content(&self, id: Id) -> Id {
+        let inner = |id: &Id| match self.shape(*id) {
+            Shape::Option(inner) => Some(*inner),
+            _ => None,
+        };
+        successors(Some(id), inner).take(64).last().unwrap_or(id)
+    }
+
     /// The shape with this id, looking through newtypes.
     pub(super) fn shape(&self, id: Id) -> &Shape {
         self.0.get(self.resolve(id)).unwrap_or(&Shape::Opaque)
@@ -143,6 +153,7 @@ impl Schema {
     pub(crate) fn conflict(&self, other: &Schema) -> Option<String> {
         let (mut pairs, mut seen) = (vec![(0, 0, "")], BTreeSet::new());
         while let Some((ours, theirs, field)) = pairs.pop() {
+            let (ours, theirs) = (self.content(ours), other.content(theirs));
             if !seen.insert((ours, theirs)) {
                 continue;
             }
@@ -150,9 +161,7 @@ impl Schema {
                 return Some(only_in_one(field, "a set").to_string());
             }
             match (self.shape(ours), other.shape(theirs)) {
-                (Shape::Option(one), Shape::Option(two)) | (Shape::Seq(one), Shape::Seq(two)) => {
-                    pairs.push((*one, *two, field));
-                }
+                (Shape::Seq(one), Shape::Seq(two)) => pairs.push((*one, *two, field)),
                 (Shape::Map(key, one), Shape::Map(other_key, two)) => {
                     pairs.extend([(*key, *other_key, field), (*one, *two, field)]);
                 }

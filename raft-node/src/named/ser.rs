@@ -5,6 +5,7 @@
 
 use std::any::type_name;
 use std::cell::Cell;
+use std::collections::HashSet;
 use std::fmt::Display;
 use std::panic::Location;
 
@@ -12,9 +13,9 @@ use serde::de::DeserializeOwned;
 use serde::ser::{self, Serialize};
 
 use super::format::{Token, Writer, is_readable};
-use super::hash::hash;
-use super::origin::{Kind, Origin};
-use super::{Error, read_back};
+use super::hash::{hash, hash_bytes};
+use super::origin::{Kind, Origin, is_collection};
+use super::{Check, Error, read_back};
 
 /// Room for most commands, in bytes.
 const SMALL: usize = 128;
@@ -37,7 +38,7 @@ pub(crate) fn encode_to_store<T: Serialize + DeserializeOwned>(
     origins: Origins,
 ) -> Result<Encoded, Error> {
     let compact = Encoder::new(false, origins, SMALL).run(value)?;
-    let is_misread = || read_back::<T>(&compact.bytes, compact.callers).is_err();
+    let is_misread = || read_back::<T>(&compact.bytes, compact.callers, Check::Values).is_err();
     if compact.has_two_forms && is_misread() {
         drop(compact);
         return Encoder::new(true, origins, SMALL).run(value);
@@ -74,6 +75,8 @@ pub(crate) struct Encoded {
     pub(crate) callers: u64,
     /// The fields that `skip_serializing_if` has left out.
     pub(super) skipped: Vec<Name>,
+    /// The hashes of the tags that `#[serde(other)]` may have made. Filled like `origins`.
+    pub(super) tags: HashSet<u64>,
     /// The variants in the value.
     pub(super) variants: Vec<Variant>,
     /// Whether a type has asked if it should write its human-readable form.
@@ -85,6 +88,11 @@ struct Encoder {
     is_readable: bool,
     has_two_forms: Cell<bool>,
     skipped: Vec<Name>,
+    tags: HashSet<u64>,
+    /// Whether the struct that was begun last has several fields, unlike a unit variant with `tag`.
+    has_fields: bool,
+    /// The position that follows the tag of the last sequence.
+    in_sequence: usize,
     variants: Vec<Variant>,
     origins: Option<Vec<Origin>>,
     callers: u64,
@@ -116,6 +124,9 @@ impl Encoder {
             is_readable,
             has_two_forms: Cell::new(false),
             skipped: Vec::new(),
+            tags: HashSet::new(),
+            has_fields: false,
+            in_sequence: usize::MAX,
             variants: Vec::new(),
             origins: (origins == Origins::Record).then(Vec::new),
             callers: 0,
@@ -134,6 +145,7 @@ impl Encoder {
             variants: self.variants,
             callers: self.callers,
             skipped: self.skipped,
+            tags: self.tags,
             has_two_forms: self.has_two_forms.get(),
         })
     }
@@ -194,7 +206,20 @@ impl Encoder {
             .origins
             .as_ref()
             .map(|_| Kind::of_sequence(self.declared, source));
-        self.open(Token::Seq, kind.unwrap_or_default(), "")
+        // A type that reads its own first element is either no plain list, or a list of lists.
+        let is_doubtful = self.in_sequence == self.to.bytes.len() || !is_collection(self.declared);
+        self.open(Token::Seq, kind.unwrap_or_default(), "");
+        self.in_sequence = self.to.bytes.len();
+        if is_doubtful {
+            self.to.mark_list(true);
+        }
+        self
+    }
+
+    #[track_caller]
+    fn open_tuple(&mut self, kind: Kind, name: Name) -> &mut Self {
+        self.open(Token::Seq, kind, name).to.mark_list(false);
+        self
     }
 
     fn key<T: Serialize + ?Sized>(&mut self, key: &T) -> Done {
@@ -205,6 +230,7 @@ impl Encoder {
                 Kind::Entry
             };
             origins.push(kind.into());
+            self.has_fields = false;
         }
         self.part(key)
     }
@@ -274,6 +300,9 @@ impl ser::Serializer for &mut Encoder {
 
     #[track_caller]
     fn serialize_str(self, value: &str) -> Done {
+        if self.origins.is_some() && !self.has_fields && self.declared == type_name::<str>() {
+            self.tags.insert(hash_bytes(value.as_bytes()));
+        }
         self.count("").to.text(value);
         Ok(())
     }
@@ -329,12 +358,12 @@ impl ser::Serializer for &mut Encoder {
 
     #[track_caller]
     fn serialize_tuple(self, _: usize) -> Result<Self, Error> {
-        Ok(self.open(Token::Seq, Kind::Tuple, ""))
+        Ok(self.open_tuple(Kind::of_tuple(self.declared), ""))
     }
 
     #[track_caller]
     fn serialize_tuple_struct(self, name: Name, _: usize) -> Result<Self, Error> {
-        Ok(self.open(Token::Seq, Kind::Tuple, name))
+        Ok(self.open_tuple(Kind::TupleStruct, name))
     }
 
     #[track_caller]
@@ -347,7 +376,7 @@ impl ser::Serializer for &mut Encoder {
     ) -> Result<Self, Error> {
         Ok(self
             .variant((at, of, name))
-            .open(Token::Seq, Kind::Tuple, name))
+            .open_tuple(Kind::TupleStruct, name))
     }
 
     #[track_caller]
@@ -356,7 +385,8 @@ impl ser::Serializer for &mut Encoder {
     }
 
     #[track_caller]
-    fn serialize_struct(self, name: Name, _: usize) -> Result<Self, Error> {
+    fn serialize_struct(self, name: Name, length: usize) -> Result<Self, Error> {
+        self.has_fields = length > 1;
         Ok(self.open(Token::Struct, Kind::Other, name))
     }
 

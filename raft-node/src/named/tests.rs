@@ -9,6 +9,10 @@ use serde_json::json;
 
 use super::*;
 
+fn decode<T: Serialize + serde::de::DeserializeOwned>(bytes: &[u8]) -> Result<T, Error> {
+    super::decode(bytes, Check::Values)
+}
+
 fn check(bytes: &[u8], schema: &Schema) -> Result<(), String> {
     misfit(bytes, &Schema::default(), schema).map_or(Ok(()), Err)
 }
@@ -65,6 +69,7 @@ proptest! {
         let _ = (rewrite::<Tree>(&bytes, &schema, Defaults::Mark), forms(&bytes));
         let _ = digests_of_field(&bytes, "text").map(Iterator::count);
         let _ = (reread::<serde_json::Value>(&bytes), same_reading(&intact, reread::<Tree>, &bytes));
+        let _ = (super::decode::<serde_json::Value>(&bytes, Check::Names), marks::without_some(&bytes));
         let _ = (marks::without_marked(&bytes).count(), is_equal(&intact, &bytes));
         prop_assert_eq!(misfit(&bytes, &schema, &schema), None);
     }

@@ -2,7 +2,7 @@
 //! take many times the memory of the state itself.
 
 use super::Error;
-use super::format::{MAX_DEPTH, Reader, Token, deeper};
+use super::format::{MAX_DEPTH, Reader, Token, Writer, deeper};
 use super::hash::{hash, hash_bytes, mix};
 use super::origin::{Kind, Origin};
 
@@ -108,6 +108,35 @@ impl<'a> Value<'a> {
     /// The number of bytes that follow the first token.
     pub(super) fn start(&self) -> usize {
         self.inside.rest.len()
+    }
+
+    /// Whether this is a sequence that is known to have been a list, and not a tuple.
+    pub(super) fn is_list(&self) -> bool {
+        self.token == Token::Seq && self.inside.is_among_lists()
+    }
+
+    /// Copies the first token.
+    pub(super) fn write_token(&self, to: &mut Writer<'a>) {
+        to.token(self.token);
+        if self.token == Token::Seq {
+            to.mark_list(self.is_list());
+        }
+    }
+
+    /// The value without the `Some` around it, unless it would then be read as `None`.
+    pub(super) fn unwrapped(self) -> Self {
+        let inner = (self.token == Token::Some).then(|| self.parts().next());
+        match inner.flatten() {
+            Some(Part { value, .. }) if !matches!(value.token, Token::None | Token::Unit) => {
+                let is_default = self.is_default;
+                Value {
+                    is_default,
+                    ..value
+                }
+                .unwrapped()
+            }
+            _ => self,
+        }
     }
 
     pub(super) fn parts(&self) -> impl Iterator<Item = Part<'a>> {

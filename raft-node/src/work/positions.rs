@@ -15,7 +15,7 @@ use crate::codec;
 use crate::disk::{Directory, RealDirectory};
 use crate::machine::Machine;
 use crate::machine::encoding::{self, BE_LENIENT, KEEP_POSITIONS};
-use crate::named::{self, Schema};
+use crate::named::{self, Check, Schema};
 use crate::replica::Observer;
 
 pub(crate) const NAME: &str = "types";
@@ -56,7 +56,7 @@ fn explain(change: &str) -> String {
 
 fn reads_alike<M: Machine>((by_position, by_name): &Example) -> bool {
     let alike = named::without_panic(|| {
-        let expected = named::encode(&named::decode::<M::Command>(by_name)?)?;
+        let expected = named::encode(&named::decode::<M::Command>(by_name, Check::Names)?)?;
         let Ok(command) = codec::decode::<M::Command>(by_position) else {
             return Ok(false);
         };

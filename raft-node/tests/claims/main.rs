@@ -1,5 +1,6 @@
 //! Integration tests: the guarantees of running nodes with real files.
 
+mod alerts;
 #[cfg(feature = "tls")]
 mod authorities;
 mod backups;

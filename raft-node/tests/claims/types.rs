@@ -368,7 +368,7 @@ fn a_command_that_can_only_be_misread_is_refused_before_the_log() -> Result<(), 
 
 /// Bypasses the validation of its own field.
 #[derive(Default, Serialize, Deserialize)]
-struct Owner(Option<Email>);
+pub(crate) struct Owner(Option<Email>);
 
 impl StateMachine for Owner {
     type Command = String;

@@ -5,8 +5,11 @@
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 use std::hash::Hash;
 
+use chrono::{DateTime, FixedOffset, NaiveDate, Utc};
+use rust_decimal::Decimal;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
+use uuid::Uuid;
 
 use crate::generate::{Generate, Source, one_of};
 
@@ -46,7 +49,19 @@ impl From<Flags> for (Vec<u8>,) {
     }
 }
 
+keys! {
+    /// Types from other crates.
+    pub(crate) enum Library {
+        Id(Uuid),
+        Amount(Decimal),
+        Day(NaiveDate),
+        Time(DateTime<Utc>, DateTime<FixedOffset>),
+    }
+}
+
 one_of! { from;
+    [] Library = Library::Id(from.any()), Library::Amount(from.any()), Library::Day(from.any()),
+        Library::Time(from.any(), from.any());
     [] Floats = Floats(from.any(), from.any());
     [] Flags = Flags(from.any());
 }
@@ -62,6 +77,7 @@ macro_rules! containers {
                 Rule(Rule),
                 Label(Label),
                 Role(Role),
+                Library(Library),
                 Note(N),
                 Sorted(BTreeSet<Key<N>>),
             }
@@ -130,7 +146,7 @@ macro_rules! containers {
         one_of! { from;
             [N: Generate + Ord] Key<N> = Key::Path(from.any()), Key::Grant(from.any()),
                 Key::Rule(from.any()), Key::Label(from.any()), Key::Role(from.any()),
-                Key::Note(from.any()), Key::Sorted(from.any());
+                Key::Library(from.any()), Key::Note(from.any()), Key::Sorted(from.any());
             [N: Generate + Ord + Hash] Item<N> = Item::Key(from.any()), Item::Floats(from.any()),
                 Item::Flags(from.any()), Item::Json(from.any()), Item::Paths(from.any()),
                 Item::Grants(from.any()), Item::Keys(from.any()), Item::ByPair(from.any()),
@@ -191,7 +207,7 @@ pub(crate) mod new {
 
     keys! {
         pub(crate) struct Renamed {
-            level: u8,
+            level: Option<u8>,
             #[serde(default = "three")]
             attempts: u8,
             path: Vec<String>,
@@ -201,7 +217,7 @@ pub(crate) mod new {
         pub(crate) enum Rule {
             Limit { count: u8 },
             Ask,
-            Allow { #[serde(default)] count: u8, path: Vec<String> },
+            Allow { #[serde(default)] count: u8, path: Option<Vec<String>> },
             Deny { #[serde(default)] reasons: Vec<String> },
         }
 
@@ -213,7 +229,7 @@ pub(crate) mod new {
             Flag(bool),
         }
 
-        pub(crate) enum Role { Owner, Admin(bool), Guest }
+        pub(crate) enum Role { Owner, Admin(Option<bool>), Guest }
 
         pub(crate) enum Span {
             All { #[serde(default)] step: u8 },
@@ -222,12 +238,13 @@ pub(crate) mod new {
     }
 
     one_of! { from;
-        [] Grant = Grant { path: from.any(), level: from.any(), attempts: 3 };
-        [] Rule = Rule::Deny { reasons: Vec::new() }, Rule::Allow { path: from.any(), count: 0 },
+        [] Grant = Grant { path: from.any(), level: Some(from.any()), attempts: 3 };
+        [] Rule = Rule::Deny { reasons: Vec::new() },
+            Rule::Allow { path: Some(from.any()), count: 0 },
             Rule::Limit { count: from.any() };
         [] Label = Label::Text(from.any()), Label::Path(from.any()),
             Label::Owned { owner: from.any(), since: None };
-        [] Role = Role::Guest, Role::Admin(from.any());
+        [] Role = Role::Guest, Role::Admin(Some(from.any()));
         [] Span = Span::All { step: 0 }, Span::Range(from.any(), from.any(), 0);
     }
 }

@@ -4,7 +4,10 @@
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 use std::hash::Hash;
 
+use chrono::{DateTime, FixedOffset, NaiveDate, Utc};
+use rust_decimal::Decimal;
 use serde_json::{Value, json};
+use uuid::Uuid;
 
 /// `SplitMix64`. A seed must give the same values whichever release of a library is in use.
 pub(crate) struct Source {
@@ -74,6 +77,12 @@ one_of! { from;
     [] f32 = 0.0, -0.0, 0.1, 1.0, f32::NAN, f32::INFINITY;
     [] f64 = 0.0, -0.0, 0.1, 1.0, 5e-324, f64::MAX, f64::NAN, f64::NEG_INFINITY;
     [] String = from.pick(&["docs", "docs", "drafts", "", "é"]).to_owned();
+    [] Uuid = Uuid::nil(), Uuid::max(), Uuid::from_u128(0x0123_4567_89ab_cdef << 32);
+    [] Decimal = Decimal::new(150, 2), Decimal::new(15, 1), -Decimal::new(0, 2), Decimal::MIN;
+    [] NaiveDate = NaiveDate::default(), NaiveDate::MIN, NaiveDate::MAX;
+    [] DateTime<Utc> = DateTime::from_timestamp_nanos(from.any());
+    [] DateTime<FixedOffset> =
+        from.any::<DateTime<Utc>>().with_timezone(&FixedOffset::west_opt(9000).unwrap());
     [] Value = Value::Null, json!(from.any::<i64>()), json!(u64::MAX), json!(from.any::<f64>()),
         json!(from.any::<String>()), Value::Array(from.many::<Value, _>()),
         Value::Object(from.many::<(String, Value), _>());
