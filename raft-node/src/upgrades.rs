@@ -120,7 +120,8 @@
 //!   duplicates. A flattened map takes a stored field that is not marked as a default, and a new
 //!   field takes a stored entry of its name. A newtype that has gained a field may read its stored
 //!   list `[7, 60]` as two fields. The node notices that, except in data from earlier releases of
-//!   this crate, in a flattened variant, and in a value without any name, text or integer.
+//!   this crate, in a flattened variant, directly beside or inside a tuple, and in a value without
+//!   any name, text or integer.
 //!
 //! A member that gets a command that it cannot read stops until it is upgraded. One that reads
 //! other values than the rest is reported as [diverged](crate::divergence).
