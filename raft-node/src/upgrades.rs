@@ -13,8 +13,8 @@
 //! client, but is not remembered for a retry.
 //!
 //! Avoid types that depend on the machine, such as chrono's `DateTime<Local>`. Members in different
-//! time zones apply such a command, but their states are reported as [diverged](crate::divergence),
-//! and while they run different executables, they refuse it. Use `DateTime<Utc>` instead.
+//! time zones may refuse such a command or its retry. If they apply it, their states are reported as
+//! [diverged](crate::divergence). Use `DateTime<Utc>` instead.
 //!
 //! `serde_json::value::RawValue` cannot be stored; use a `Value` or a `String`.
 //!
@@ -32,8 +32,9 @@
 //!
 //! - add a named field with `#[serde(default)]`
 //! - change a field from `T` to `Option<T>`, once all members have this release of the crate. Old
-//!   programs read `Some`, so only `None` counts as something new. A stored JSON `null` becomes
-//!   `None`, and [`Once`](crate::once::Once) refuses a retry that crosses this change
+//!   programs read `Some`, so only `None` counts as something new. [`Once`](crate::once::Once)
+//!   refuses a retry that crosses this change. It is not safe for `()` or a JSON `Value`, whose
+//!   `null` would become `None`
 //! - add a variant in any position
 //! - reorder named fields or variants
 //! - rename types
@@ -112,6 +113,7 @@
 //!   optional. Avoid both. A skipped field comes back as its default, even if it had another value.
 //! - **What a type's own `Deserialize` does to stored data.** It may clamp a number, or normalize two
 //!   keys of a map to one, which loses an entry. Only in hidden types does that cause a warning.
+//!   A single key of a flattened map can become a `#[serde(other)]` variant unnoticed.
 //! - **Which element of a set has become which.** If a collection comes back in another order, the
 //!   node only counts the values under each name.
 //! - **Why a hidden field is gone.** It counts as an `alias` if a new field has the same value, and as

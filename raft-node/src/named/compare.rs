@@ -287,6 +287,20 @@ impl Comparison<'_> {
         if unpaired.is_empty() {
             return Ok(());
         }
+        // With `#[serde(other)]`, several keys may have become one.
+        let key_at = |place: &Place| first.parts_from(*place).next()?.key;
+        if self.is_of_names()
+            && second.parts().count() < first.parts().count()
+            && let Some(name) = unpaired
+                .iter()
+                .filter_map(key_at)
+                .find_map(|key| match key.token {
+                    Token::Variant(name) => Some(name),
+                    _ => None,
+                })
+        {
+            return Err(Error::new(unknown("variant", name)));
+        }
         // A field may have an alias, and the key of a map may have gained a field.
         let parts = unpaired
             .iter()

@@ -162,9 +162,11 @@ impl<'a> Decoder<'a> {
             return Ok((value, None));
         }
         // Only the origins show that a flattened map has taken a marked field, or a tuple a list.
-        if self.is_own || !(self.reader.has_seen_mark || self.reader.has_seen_padding) {
+        if self.is_own || !self.reader.has_seen_mark {
             let again = encode_like(&value, bytes, Origins::Skip)?;
-            if is_equal(bytes, &again.bytes) {
+            let is_doubtful =
+                !self.is_own && self.reader.has_seen_padding && again.has_tuple_structs;
+            if bytes == again.bytes || !is_doubtful && is_equal(bytes, &again.bytes) {
                 return Ok((value, Some(again.callers)));
             }
         }

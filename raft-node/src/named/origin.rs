@@ -18,7 +18,11 @@ pub(super) fn known_kind<'a>(declared: &'a str, read: &str) -> Option<&'a str> {
 
 /// Whether this type is a plain list or set, which can hold nothing but its elements.
 pub(super) fn is_collection(name: &str) -> bool {
-    matches!(short_name(name), LIST | SET)
+    // This runs for every sequence, so it avoids `short_name`.
+    let name = name.strip_prefix('&').unwrap_or(name);
+    name.starts_with("alloc::vec::")
+        || name.starts_with("alloc::collections::")
+        || name.starts_with("std::collections::")
 }
 
 /// Shortens a result of [`std::any::type_name`]: no modules, parameters or pointers, and one name
@@ -90,7 +94,7 @@ impl Kind {
     /// The kind of a tuple that the type `declared` has written. An `untagged` enum writes its
     /// variants as plain tuples.
     pub(super) fn of_tuple(declared: &str) -> Self {
-        if declared.contains(['(', '[']) {
+        if matches!(declared.as_bytes(), [.., b')' | b']']) {
             Kind::Tuple
         } else {
             Kind::TupleStruct

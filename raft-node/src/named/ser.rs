@@ -77,6 +77,7 @@ pub(crate) struct Encoded {
     pub(super) skipped: Vec<Name>,
     /// The hashes of the tags that `#[serde(other)]` may have made. Filled like `origins`.
     pub(super) tags: HashSet<u64>,
+    pub(super) has_tuple_structs: bool,
     /// The variants in the value.
     pub(super) variants: Vec<Variant>,
     /// Whether a type has asked if it should write its human-readable form.
@@ -91,6 +92,7 @@ struct Encoder {
     tags: HashSet<u64>,
     /// Whether the struct that was begun last has several fields, unlike a unit variant with `tag`.
     has_fields: bool,
+    has_tuple_structs: bool,
     /// The position that follows the tag of the last sequence.
     in_sequence: usize,
     variants: Vec<Variant>,
@@ -126,6 +128,7 @@ impl Encoder {
             skipped: Vec::new(),
             tags: HashSet::new(),
             has_fields: false,
+            has_tuple_structs: false,
             in_sequence: usize::MAX,
             variants: Vec::new(),
             origins: (origins == Origins::Record).then(Vec::new),
@@ -146,6 +149,7 @@ impl Encoder {
             callers: self.callers,
             skipped: self.skipped,
             tags: self.tags,
+            has_tuple_structs: self.has_tuple_structs,
             has_two_forms: self.has_two_forms.get(),
         })
     }
@@ -218,6 +222,7 @@ impl Encoder {
 
     #[track_caller]
     fn open_tuple(&mut self, kind: Kind, name: Name) -> &mut Self {
+        self.has_tuple_structs |= kind == Kind::TupleStruct;
         self.open(Token::Seq, kind, name).to.mark_list(false);
         self
     }

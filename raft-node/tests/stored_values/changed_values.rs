@@ -123,3 +123,22 @@ fn a_new_command_that_a_member_would_change_is_still_refused() -> Outcome {
     );
     Ok(())
 }
+
+#[test]
+fn keys_that_serde_other_would_merge_are_refused() -> Outcome {
+    #[derive(Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+    enum Plan {
+        Gold,
+        Unknown,
+    }
+    #[derive(Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+    enum NoGold {
+        #[serde(other)]
+        Unknown,
+    }
+    let all = [(Plan::Gold, 100), (Plan::Unknown, 2)].into();
+    let bytes = store(vec![Event::<Plan, u8>::ByTime { all }])?;
+    let why = restore::<Event<NoGold, u8>>(&bytes).unwrap_err();
+    assert!(why.to_string().contains("`Gold` is unknown"), "{why}");
+    Ok(())
+}
