@@ -424,3 +424,20 @@ async fn repair_does_not_promote_a_learner_that_an_operator_has_added() {
     ];
     lists(a, &voters).await;
 }
+
+#[tokio::test]
+async fn a_learner_sends_its_own_data_once_its_leader_has_lost_the_majority() {
+    let sandbox = Sandbox::new();
+    let [mut a, mut b, mut c] = NAMES.map(|name| sandbox.plain(name, ""));
+    a.start().await;
+    let second = add(&a, &b.peer, true).await.unwrap();
+    start_existing(&mut b, "b", &[("a", &a)]);
+    until("the promotion", async || promote(&a, second).await.ok()).await;
+    let third = add(&a, &c.peer, true).await.unwrap();
+    start_existing(&mut c, "c", &[("a", &a), ("b", &b)]);
+    assert_eq!(own_id(&c).await, third);
+    c.put("key", "value").await;
+    b.kill();
+    crate::backups::snapshot(&c).await;
+    assert_eq!(c.metric("raft_kv_local_backups_total").await, Some(1.0));
+}

@@ -52,27 +52,29 @@ impl MaintenanceService {
 
 /// Waits until the member has had no sign of a leader for a whole request timeout.
 async fn cut_off(member: &Member) {
-    let mut last_sign = Instant::now();
+    let (mut last_sign, mut received) = (Instant::now(), None);
     while last_sign.elapsed() < member.config().request_timeout() {
         sleep(CUT_OFF_POLL).await;
         let status = member.node().status().await;
-        if status.is_none_or(|status| may_reach_leader(&status)) {
+        // A learner never forgets a silent leader, so only the leader's messages count.
+        let leader = status.as_ref().and_then(|it| it.leader);
+        let now = leader.and_then(|id| Some(member.node().traffic().get(&id)?.received_bytes()));
+        let has_heard = std::mem::replace(&mut received, now) != now && now.is_some();
+        if has_heard || status.is_none_or(|status| may_reach_leader(&status)) {
             last_sign = Instant::now();
         }
     }
 }
 
-/// Whether the node has a leader, or is connected to a majority. The leader is then either part of
-/// that majority or about to be elected, even if a slow link delays its heartbeats.
+/// Whether the node is a voter with a leader, or is connected to a majority. The leader is then either
+/// part of that majority or about to be elected, even if a slow link delays its heartbeats.
 fn may_reach_leader(status: &raft_node::Status) -> bool {
-    let is_reachable = |id: &u64| status.reachable.contains(id);
-    // A voter forgets a silent leader when it campaigns, but a learner never does.
-    let is_voter = status.voters.contains(&status.id);
-    let reachable = status.voters.iter().filter(|id| is_reachable(id)).count();
-    status
-        .leader
-        .is_some_and(|id| is_voter || is_reachable(&id))
-        || 2 * reachable > status.voters.len()
+    let reachable = status
+        .voters
+        .iter()
+        .filter(|id| status.reachable.contains(id));
+    status.leader.is_some() && status.voters.contains(&status.id)
+        || 2 * reachable.count() > status.voters.len()
 }
 
 #[tonic::async_trait]
