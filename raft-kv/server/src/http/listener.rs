@@ -70,10 +70,7 @@ impl Accept for TcpListener {
         // HTTP/1.1 has no pings, so only TCP notices that a client's machine has vanished.
         let (socket, pause) = (SockRef::from(&stream), silence.max(Duration::from_secs(1)));
         let probes = TcpKeepalive::new().with_time(pause).with_interval(pause);
-        let _ = socket.set_tcp_keepalive(&probes);
-        // TCP sends no probes while data is unacknowledged, such as the events of a watch.
-        #[cfg(target_os = "linux")]
-        let _ = socket.set_tcp_user_timeout(Some(pause.saturating_mul(4)));
+        let _ = socket.set_tcp_keepalive(&probes.with_retries(3));
         Ok(stream)
     }
 
@@ -94,8 +91,8 @@ pub struct Limits {
     /// a connection may be idle for longer, unless the listener is at its limit of connections.
     pub headers: Duration,
     /// How long an HTTP/2 client may be silent before the server pings it. The client then has the
-    /// same amount of time to answer the ping. TCP probes every client at this interval too. On
-    /// Linux, it closes a connection that has accepted neither probes nor data for four intervals.
+    /// same amount of time to answer the ping. TCP probes every idle client at this interval too, and
+    /// closes the connection after three unanswered probes.
     pub silence: Duration,
     /// How long the calls that are in progress may take when the server stops.
     pub last_calls: Duration,
@@ -540,7 +537,7 @@ mod tests {
         let socket = SockRef::from(&stream);
         assert!(socket.keepalive()?);
         assert_eq!(socket.tcp_keepalive_time()?, Duration::from_secs(30));
-        assert_eq!(socket.tcp_user_timeout()?, Some(Duration::from_secs(120)));
+        assert_eq!(socket.tcp_keepalive_retries()?, 3);
         Ok(())
     }
 
