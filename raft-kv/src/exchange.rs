@@ -46,7 +46,18 @@ const UPGRADE: Exchange = Exchange("upgrade");
 /// Finishes what a crash has interrupted, and a move that [`plan_move`] has planned.
 pub(crate) fn finish(data: &Path) -> io::Result<()> {
     let _busy = lock(data)?;
-    let exchanges = [FORCE, RESTORE, UPGRADE];
+    let (exchanges, work) = ([FORCE, RESTORE, UPGRADE], RESTORE.stage(data, "tmp"));
+    let members = [
+        data.join("member"),
+        data.join(IDENTITY),
+        RESTORE.stage(data, "new"),
+    ];
+    if is_work(&work) && !members.iter().any(|it| it.exists()) {
+        return Err(io::Error::other(format!(
+            "a restore was interrupted. Repeat it, or delete {} to start empty",
+            work.display()
+        )));
+    }
     exchanges.iter().try_for_each(|it| it.finish(data))?;
     let stages = exchanges.iter().flat_map(|it| it.stages(data));
     for stage in stages.filter(|it| it.is_dir()) {
@@ -150,9 +161,8 @@ impl Exchange {
     /// Takes the remaining steps. This can be repeated after a crash.
     fn finish(&self, data: &Path) -> io::Result<()> {
         let [work, new, old, moving] = self.stages(data);
-        // Older programs write no marker, but their `scratch` exists as long as `new` does.
-        let has_work =
-            work.join(MARKER).exists() || is_member(&new) && work.join("scratch").exists();
+        // The `scratch` of older programs exists as long as `new` does.
+        let has_work = is_work(&work) || is_member(&new) && work.join("scratch").exists();
         let is_forced = *self == FORCE && new.join(crate::force::MARKER).exists();
         let has_new = is_member(&new) && (has_work || is_forced);
         let is_moving = self.is_moving(data);
@@ -276,6 +286,14 @@ fn rename(from: &Path, to: &Path) -> io::Result<()> {
     fs::rename(from, to)?;
     let mut parents = [to, from].into_iter().filter_map(Path::parent);
     parents.try_for_each(sync)
+}
+
+/// Whether this `NAME.tmp` is ours. Older programs write no marker, but have exactly this layout.
+fn is_work(work: &Path) -> bool {
+    work.join(MARKER).exists()
+        || work.join("scratch").is_dir()
+            && work.join("new/snap").is_dir()
+            && has_only(work, |name| ["new", "scratch"].contains(&name))
 }
 
 fn is_member(directory: &Path) -> bool {

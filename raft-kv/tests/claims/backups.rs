@@ -314,12 +314,16 @@ async fn a_restore_that_runs_out_of_space_leaves_nothing_and_can_be_repeated() {
     }
     disk.release();
 
-    // This is what `kill -9` leaves. Older programs wrote no marker.
+    // Older programs wrote no marker, so only their complete layout shows what `kill -9` has left.
     fs::create_dir_all(sandbox.path("disk/new/restore.tmp/new")).unwrap();
     fs::write(sandbox.path("disk/new/restore.tmp/new/snapshot.tmp"), "").unwrap();
     let why = run("", restore).unwrap_err();
     assert!(why.contains("restore.tmp is in the way"), "{why}");
-    fs::write(sandbox.path("disk/new/restore.tmp/created-by-raft-kv"), "").unwrap();
+    for directory in ["new/snap", "scratch"] {
+        fs::create_dir(sandbox.path("disk/new/restore.tmp").join(directory)).unwrap();
+    }
+    let why = run("", "--data-dir disk/new").unwrap_err();
+    assert!(why.contains("a restore was interrupted"), "{why}");
     run("", restore).unwrap();
     let new = sandbox.member("new", "--data-dir disk/new").await;
     assert_eq!(new.all_at(0).await.map(|all| all.count).ok(), Some(3));
