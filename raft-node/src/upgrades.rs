@@ -120,10 +120,11 @@
 //!   skipped if it was empty and its struct uses `flatten`.
 //! - **The types that wrote earlier data.** A set reads a stored list, without its order and its
 //!   duplicates. A flattened map takes a stored field that is not marked as a default, and a new
-//!   field takes a stored entry of its name. A newtype that has gained a field may read its stored
-//!   list `[7, 60]` as two fields. The node notices that, except in data from earlier releases of
-//!   this crate, in a flattened variant, directly beside or inside a tuple, and in a value without
-//!   any name, text or integer.
+//!   field takes a stored entry of its name.
+//! - **Whether a newtype has gained a field.** It may then read a stored list such as `[7, 60]`, or a
+//!   map, as its fields. The node notices a list, except in data from earlier releases of this crate,
+//!   in a flattened variant, directly beside or inside a tuple, under a key that is read as another,
+//!   and in a value without any name, text or integer.
 //!
 //! A member that gets a command that it cannot read stops until it is upgraded. One that reads
 //! other values than the rest is reported as [diverged](crate::divergence).
