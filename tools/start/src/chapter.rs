@@ -9,11 +9,10 @@ use std::path::{Path, PathBuf};
 /// The chapter that works in a copy of the crate. The next chapter goes back to the original.
 const VARIATION: u8 = 9;
 
-/// The chapter with a crate and tests for each of its pages, which are called sittings.
-const IN_SITTINGS: u8 = 10;
-/// The last sitting ends with the chapter's own crate.
-const SITTINGS: [&str; 4] = ["a", "b", "c", "d"];
-/// The subfolder of that chapter that holds the crates of the other sittings.
+/// The chapters with a crate and tests for each of their pages, which are called sittings, and how
+/// many each has. The last sitting ends with the chapter's own crate.
+const IN_SITTINGS: [(u8, u8); 1] = [(10, 4)];
+/// The subfolder of such a chapter that holds the crates of the other sittings.
 pub(crate) const SITTINGS_FOLDER: &str = "sittings";
 
 /// The reader's crates, and their chapters. The first match counts.
@@ -30,8 +29,8 @@ const CRATES: [(&str, RangeInclusive<u8>); 6] = [
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Chapter {
     number: u8,
-    /// An index into [`SITTINGS`].
-    sitting: Option<usize>,
+    /// Counted from 0.
+    sitting: Option<u8>,
     crate_folder: &'static str,
 }
 
@@ -51,15 +50,28 @@ impl Chapter {
         if let Ok(number) = name.parse() {
             return Self::new(number);
         }
-        let chapter = Self::new(IN_SITTINGS)?;
-        let mut sittings = (0..).map_while(|page| chapter.sitting(page));
-        sittings.find(|it| it.to_string().eq_ignore_ascii_case(name))
+        let (number, letter) = name.split_at_checked(name.len().checked_sub(1)?)?;
+        let page = letter.as_bytes()[0]
+            .to_ascii_lowercase()
+            .checked_sub(b'a')?;
+        Self::new(number.parse().ok()?)?.sitting(page.into())
+    }
+
+    /// Names all sittings for a message, as in `05a to 05c, 10a to 10d`.
+    pub fn all_sittings() -> String {
+        let range = |(number, count)| format!("{number:02}a to {number:02}{}", letter(count - 1));
+        IN_SITTINGS.map(range).join(", ")
     }
 
     /// The sitting on this page of the chapter, counted from 0, if the chapter has sittings.
     pub fn sitting(self, page: usize) -> Option<Self> {
-        let sitting = Some(page);
-        (self.number == IN_SITTINGS && page < SITTINGS.len()).then_some(Self { sitting, ..self })
+        let sitting = Some(u8::try_from(page).ok().filter(|&it| it < self.sittings())?);
+        Some(Self { sitting, ..self })
+    }
+
+    fn sittings(self) -> u8 {
+        let found = IN_SITTINGS.iter().find(|it| it.0 == self.number);
+        found.map_or(0, |it| it.1)
     }
 
     /// Returns the chapter of a page or a folder with a name such as `05-two-node-cluster`.
@@ -80,7 +92,7 @@ impl Chapter {
     /// The chapter or sitting whose crate this one continues, or `None` if it begins a new crate.
     pub fn continues(self) -> Option<Self> {
         if let Some(page @ 1..) = self.sitting {
-            return self.sitting(page - 1);
+            return self.sitting(usize::from(page) - 1);
         }
         if self.number == VARIATION || self.number == VARIATION + 1 {
             return Self::new(VARIATION - 1);
@@ -95,7 +107,7 @@ impl Chapter {
             let entry = entry?;
             if Self::of_name(&entry.file_name().to_string_lossy()) == Self::new(self.number) {
                 let mut folder = entry.path();
-                if self.sitting.is_some_and(|page| page + 1 < SITTINGS.len()) {
+                if self.sitting.is_some_and(|page| page + 1 < self.sittings()) {
                     folder.extend([SITTINGS_FOLDER, &self.to_string()]);
                 }
                 return Ok(folder);
@@ -108,7 +120,11 @@ impl Chapter {
 
 impl fmt::Display for Chapter {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let letter = self.sitting.map_or("", |page| SITTINGS[page]);
+        let letter: String = self.sitting.into_iter().map(letter).collect();
         write!(f, "{:02}{letter}", self.number)
     }
+}
+
+fn letter(sitting: u8) -> char {
+    char::from(b'a' + sitting)
 }

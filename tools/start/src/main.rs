@@ -14,7 +14,7 @@ const USAGE: &str = "Usage: cargo start CHAPTER [FOLDER] [--finished]";
 
 const HELP: &str = "\
 Arguments:
-  CHAPTER     The number of a chapter, from 01 to 19, or a sitting from 10a to 10d
+  CHAPTER     The number of a chapter, from 01 to 19, or a sitting such as 10b
   FOLDER      A new or empty folder [default: the one in mine/ that the chapter uses]
 
 Options:
@@ -95,7 +95,8 @@ fn parse() -> Result<Option<Request>, Failure> {
             usage("chapter 17 has no crate for you to write: it runs raft-kv".into())
         }
         None => usage(format!(
-            "`{number}` is not a chapter from 01 to 19, or a sitting from 10a to 10d"
+            "`{number}` is not a chapter from 01 to 19, or a sitting ({})",
+            Chapter::all_sittings()
         )),
     }
 }

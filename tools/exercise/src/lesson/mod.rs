@@ -35,7 +35,8 @@ pub(crate) fn chapter(number: &str) -> Result<Chapter, String> {
     let chapter = Chapter::parse(number);
     chapter.ok_or_else(|| {
         format!(
-            "`{number}` is not a chapter with a program. Those are 01 to 16, 18, 19, and 10a to 10d"
+            "`{number}` is not a chapter with a program. Those are 01 to 16, 18, 19, and the sittings {}",
+            Chapter::all_sittings()
         )
     })
 }
