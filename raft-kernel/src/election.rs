@@ -47,10 +47,12 @@ impl ElectionTimeout {
         timeout
     }
 
+    // ANCHOR: draw
     /// Draws a new timeout: at least `base` ticks, and less than twice as many.
     pub(crate) fn draw(&mut self) {
         self.drawn = self.base + self.random.below(self.base);
     }
+    // ANCHOR_END: draw
     // ANCHOR_END: timeout
 
     pub(crate) fn base(&self) -> u32 {
@@ -382,11 +384,13 @@ impl<S: Storage> Raft<S> {
     /// Returns `true` if the node must ignore candidates, because it has heard from a leader within
     /// the last election timeout (dissertation, section 4.2.3). Without `check_quorum`, this is
     /// always `false`.
+    // ANCHOR: in_lease
     pub(crate) fn in_lease(&self) -> bool {
         self.check_quorum
             && self.leader.is_some()
             && self.election_elapsed < self.election_timeout.base()
     }
+    // ANCHOR_END: in_lease
 
     /// Returns `true` if a leader may be serving reads under a lease. While the lease lasts, this
     /// node must not vote for another candidate.

@@ -247,6 +247,7 @@ impl<S: Storage> RaftLog<S> {
             self.append(entries)?;
             return Ok(true);
         }
+        // ANCHOR: overwrite
         for (place, entry) in entries.iter().enumerate() {
             if !self.contains(EntryId {
                 index: entry.index,
@@ -256,6 +257,7 @@ impl<S: Storage> RaftLog<S> {
                 break;
             }
         }
+        // ANCHOR_END: overwrite
         Ok(true)
     }
     // ANCHOR_END: maybe_append

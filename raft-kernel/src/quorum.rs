@@ -80,10 +80,12 @@ pub enum VoteResult {
 
 // ANCHOR: majority
 impl NodeSet {
+    // ANCHOR: majority_size
     /// Returns the number of nodes that form a majority.
     pub fn majority(&self) -> usize {
         self.len() / 2 + 1
     }
+    // ANCHOR_END: majority_size
 
     /// Returns the result of a vote, where `vote_of` returns the vote of a node, or `None` if it
     /// has not voted. If the set is empty, the vote counts as won.

@@ -1,5 +1,6 @@
 //! A replicated system, built on the engine `raft-kernel`.
 
+pub mod draw;
 pub mod show;
 pub mod state;
 
@@ -11,7 +12,14 @@ type Raft = RawNode<MemoryStorage>;
 /// A result. Most errors are only ever printed, so their type does not matter.
 pub type Result<T, E = Box<dyn std::error::Error + Send + Sync>> = std::result::Result<T, E>;
 
-fn main() -> Result<()> {
+fn main() {
+    if let Err(error) = run() {
+        eprintln!("error: {error}");
+        std::process::exit(1);
+    }
+}
+
+fn run() -> Result<()> {
     let storage = MemoryStorage::new();
     let config = Config {
         seed: 7,
@@ -33,7 +41,10 @@ fn main() -> Result<()> {
     for number in [10, 20, 30] {
         println!("propose {number}: {:?}", raft.propose(vec![number])?);
     }
-    settle(&mut raft, &storage, &mut state)?;
+    while raft.has_ready() {
+        turn(&mut raft, &storage, &mut state)?;
+        println!("log {}", draw::log(&storage)?);
+    }
     println!("{state}");
     Ok(())
 }

@@ -1,5 +1,6 @@
 //! A replicated system, built on the engine `raft-kernel`.
 
+pub mod draw;
 pub mod node;
 pub mod show;
 pub mod state;
@@ -10,7 +11,14 @@ use raft_kernel::Role;
 /// A result. Most errors are only ever printed, so their type does not matter.
 pub type Result<T, E = Box<dyn std::error::Error + Send + Sync>> = std::result::Result<T, E>;
 
-fn main() -> Result<()> {
+fn main() {
+    if let Err(error) = run() {
+        eprintln!("error: {error}");
+        std::process::exit(1);
+    }
+}
+
+fn run() -> Result<()> {
     let mut node = Node::new(1)?;
     node.bootstrap(&[1])?;
 
@@ -27,5 +35,13 @@ fn main() -> Result<()> {
     }
     node.settle()?;
     println!("{}", node.state());
+
+    println!("Node 2 expects company.");
+    let mut other = Node::new(2)?;
+    other.bootstrap(&[1, 2, 3])?;
+    for _ in 0..40 {
+        other.tick()?;
+        other.settle()?;
+    }
     Ok(())
 }

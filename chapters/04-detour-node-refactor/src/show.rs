@@ -14,6 +14,9 @@ pub fn ready(ready: &Ready) {
     if let Some(hard_state) = ready.append.hard_state {
         println!("  persist  {hard_state:?}");
     }
+    for message in ready.messages.iter().chain(ready.append.messages()) {
+        println!("  send     {} to {}", message.body.name(), message.to);
+    }
     for entry in &ready.apply.entries {
         println!("  apply    {}", describe(entry));
     }

@@ -13,7 +13,9 @@ pub struct State {
 impl State {
     /// Applies a command.
     pub fn add(&mut self, command: &[u8]) -> Result<()> {
-        let [byte] = command.try_into()?;
+        let &[byte] = command else {
+            return Err("a command must be one byte".into());
+        };
         self.commands.push(byte);
         Ok(())
     }

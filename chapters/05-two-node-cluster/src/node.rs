@@ -77,9 +77,10 @@ impl Node {
 
     /// Describes the node in one line.
     pub fn status(&self) -> Result<String> {
-        let (id, role, state) = (self.raft.id(), self.raft.role(), &self.state);
+        let (id, role, term) = (self.raft.id(), self.raft.role(), self.raft.term());
         let log = self.storage.first_index()?..=self.storage.last_index()?;
-        Ok(format!("node {id}: {role}, log {log:?}, {state}"))
+        let state = &self.state;
+        Ok(format!("node {id}: {role}, t{term}, log {log:?}, {state}"))
     }
 
     /// Handles one `Ready` after another, until the engine has no more work.

@@ -17,6 +17,6 @@ pub fn message(message: &Message) {
         MessageBody::AppendEntriesResponse(outcome) => format!(" {outcome:?}"),
         _ => String::new(),
     };
-    let (from, to, name) = (message.from, message.to, message.body.name());
-    println!("{from} -> {to} {name}{details}");
+    let (from, to, term) = (message.from, message.to, message.term);
+    println!("{from} -> {to} t{term} {}{details}", message.body.name());
 }

@@ -65,13 +65,13 @@ fn pre_vote_is_on_and_forwarding_is_off() {
 
 #[test]
 fn two_nodes_agree_when_their_messages_are_delivered_by_hand() {
-    claim("05 By hand", || prints_numbers(&[], &[10, 20, 30, 40], 2));
+    claim("05a By hand", || prints_numbers(&[], &[10, 20, 30, 40], 2));
 }
 
 #[test]
 fn two_nodes_agree_when_each_has_a_thread() {
     replication::joining::<Tested>();
-    claim("05 A thread for each node", || {
+    claim("05c Waiting for several things", || {
         prints_numbers(&["threads"], &[10, 20, 30, 40], 2)
     });
 }

@@ -1,18 +1,30 @@
 //! A replicated system, built on the engine `raft-kernel`.
 
 pub mod cluster;
+pub mod draw;
 pub mod node;
 pub mod peers;
+pub mod script;
 pub mod show;
 pub mod state;
+#[cfg(test)]
+mod stories;
 pub mod threads;
+pub mod words;
 
 use cluster::Cluster;
 
 /// A result. Most errors are only ever printed, so their type does not matter.
 pub type Result<T, E = Box<dyn std::error::Error + Send + Sync>> = std::result::Result<T, E>;
 
-fn main() -> Result<()> {
+fn main() {
+    if let Err(error) = run() {
+        eprintln!("error: {error}");
+        std::process::exit(1);
+    }
+}
+
+fn run() -> Result<()> {
     match std::env::args().nth(1).as_deref() {
         None => by_hand(),
         Some("threads") => threads::demo(),

@@ -1,6 +1,6 @@
 //! Extend: start again after a crash.
 //!
-//! A crash destroys the engine, and leaves only the storage. Your `main` always calls `bootstrap`,
+//! A crash destroys the engine, and leaves only the storage. Your `run` always calls `bootstrap`,
 //! which fails if the cluster exists already. Write a function that starts a node from any storage
 //! that your loop may leave behind. A crash can happen between any two lines of `turn`.
 //!
@@ -10,7 +10,7 @@
 //!
 //! When it works, copy `start` into your `main.rs`, and use it to create `raft`. To crash the node,
 //! put `raft = start(&config, &storage)?;` in place of the line `return Ok(());`. The node is now
-//! elected again and again, until `main` gives up after 100 ticks. Watch the terms, and then
+//! elected again and again, until `run` gives up after 100 ticks. Watch the terms, and then
 //! restore that line.
 
 use ch01_single_node_cluster::Result;

@@ -15,7 +15,7 @@
 //! Each caller gets one answer, as soon as the applied entries determine the outcome.
 //!
 //! When it works, copy this file into your `src`, and add `pub mod waiting;` to `main.rs`. Create a
-//! `Waiting` in `main`, and pass it to `settle` and `turn` like the state. Call `appended` for each
+//! `Waiting` in `run`, and pass it to `settle` and `turn` like the state. Call `appended` for each
 //! `Proposed::Appended` that `propose` returns. In `turn`, call `applied` after each applied entry,
 //! and print the answers.
 

@@ -12,7 +12,7 @@
 //! `StorageError`.
 //!
 //! When it works, copy this file into your `src`, and add `pub mod follow;` to `main.rs`. At the
-//! end of `main`, copy your log, and then deliver its first entry again:
+//! end of `run`, copy your log, and then deliver its first entry again:
 //!
 //! ```text
 //! let copy = MemoryStorage::new();

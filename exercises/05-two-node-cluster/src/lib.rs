@@ -1,6 +1,6 @@
 //! Exercises for chapter 5. `cargo exercise check 05` tells you where to begin.
 //!
-//! Each module is a task. Its doc comment says what to do, and the tests in `tests/` check your
+//! Each module but `stage` is a task. Its doc comment says what to do, and the tests in `tests/` check your
 //! answer.
 
 // The starter code has parameters and imports that are unused until you fill it in.
@@ -9,4 +9,6 @@
 pub mod client;
 pub mod numbered;
 pub mod prediction;
+pub mod stage;
+pub mod story;
 pub mod verdict;

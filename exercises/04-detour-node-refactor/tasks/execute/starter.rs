@@ -8,7 +8,7 @@
 //! must still work.
 //!
 //! When it works, copy this file into your `src`, add `pub mod execute;` to `main.rs`, and replace
-//! `ch04_detour_node_refactor::small` with `super`. At the end of `main`, print the result of
+//! `ch04_detour_node_refactor::small` with `super`. At the end of `run`, print the result of
 //! `execute::execute(&mut node, &[&[40], &[5, 0]])`, and then the state.
 
 use ch04_detour_node_refactor::small::Result;

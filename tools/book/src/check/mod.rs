@@ -2,13 +2,14 @@
 //!
 //! First, it builds the site. This finds problems with listings and with SUMMARY.md, and collects
 //! mdBook's warnings. Then it checks every link on the rendered pages, verifies that the tests
-//! named on the pages exist, and runs the command of every output block and every trace. It reports
-//! all problems, not only the first one.
+//! named on the pages exist and that predictions hide their answers, and runs the command of every
+//! output block and every trace. It reports all problems, not only the first one.
 
 mod html;
 mod links;
 mod locate;
 mod named_tests;
+mod predictions;
 
 use std::rc::Rc;
 
@@ -30,6 +31,7 @@ pub(crate) fn run(workspace: &Rc<Workspace>, options: &RunOptions) -> Result<boo
         links = check.links;
         findings.extend(check.findings);
         findings.extend(named_tests::check(&site, workspace)?);
+        findings.extend(predictions::check(&site, workspace)?);
     }
     let outputs = output::check(workspace, options)?;
     findings.extend(outputs.findings);

@@ -45,7 +45,7 @@ pub(super) fn amend(
     kind: &Kind,
     context: &PageContext<'_>,
 ) -> (String, Vec<Problem>) {
-    let mut page = keep_options_whole(&correct_content(&title_predictions(text)));
+    let mut page = keep_options_whole(&correct_content(&title_boxes(text)));
     let mut problems = Vec::new();
     let mut changes = Vec::from(changes(path, context));
     if *kind != Kind::Print && page.contains("<div class=\"cover") {
@@ -83,9 +83,10 @@ fn keep_options_whole(text: &str) -> String {
     INLINE_CODE.replace_all(text, mark).into_owned()
 }
 
-/// Gives a box that asks for a prediction the title "Predict". mdBook has only fixed titles.
-fn title_predictions(text: &str) -> String {
+/// Gives predictions and asides about Rust their own titles. mdBook has only fixed ones.
+fn title_boxes(text: &str) -> String {
     text.replace("Tip</p>\n<p><strong>Predict.</strong> ", "Predict</p>\n<p>")
+        .replace("Note</p>\n<p><strong>Rust.</strong> ", "Rust</p>\n<p>")
 }
 
 /// Corrects elements that confuse screen readers.

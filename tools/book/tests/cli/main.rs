@@ -15,6 +15,7 @@ mod named_tests;
 mod outputs;
 mod playground;
 mod plots;
+mod predictions;
 mod publish;
 mod server;
 mod steps;

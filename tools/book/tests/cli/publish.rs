@@ -183,6 +183,15 @@ fn the_epub_is_an_archive_in_the_required_format() {
 }
 
 #[test]
+fn an_answer_is_folded_on_the_page_and_open_in_the_epub() {
+    let answer = "<details class=\"answer\">";
+    let book = Book::with_page(&format!("# Page\n\n{answer}\n\nTwo.\n\n</details>\n"));
+    book.run(&["build"]).assert_success();
+    assert!(book.read("target/book/page.html").contains(answer));
+    assert!(file(&book, "OEBPS/page.xhtml").contains("<details open=\"open\""));
+}
+
+#[test]
 fn the_epub_has_the_pages_in_their_order_with_links_among_them() {
     let book = Book::with_page("# Page\n\n[other](part/deep.md#there)\n\n[all](print.html)\n");
     book.write(

@@ -5,7 +5,7 @@ use std::path::Path;
 use catalogue::read_toml;
 use toml::{Table, Value, toml};
 
-use super::runner::ADAPTED;
+use super::runner::{ADAPTED, STORIES};
 use super::{Crate, MAIN, simulation};
 use crate::bench;
 use crate::failure::Failure;
@@ -64,6 +64,13 @@ impl Template {
 
                 [[test]]
                 name = "unit-tests"
+                path = MAIN
+            });
+        } else if program.files.contains_key(Path::new(STORIES.file)) {
+            let name = STORIES.target;
+            manifest.extend(toml! {
+                [[test]]
+                name = name
                 path = MAIN
             });
         }

@@ -31,10 +31,10 @@ pub(super) const ADAPTED: &str = "adapted-src";
 const MAX_ERRORS: usize = 3;
 
 /// A test program whose tests can have any names, so together they are one claim.
-struct Suite {
-    /// The file that it is compiled from, which also identifies the claim.
-    file: &'static str,
-    target: &'static str,
+pub(super) struct Suite {
+    /// The file with the tests, which also identifies the claim.
+    pub(super) file: &'static str,
+    pub(super) target: &'static str,
     says: &'static str,
 }
 
@@ -43,6 +43,12 @@ const STORAGE: Suite = Suite {
     file: "tests/storage.rs",
     target: "storage",
     says: "the tests in tests/storage.rs pass",
+};
+/// The reader's work in sitting 05b.
+pub(super) const STORIES: Suite = Suite {
+    file: "src/stories.rs",
+    target: "stories",
+    says: "the stories in src/stories.rs pass",
 };
 const CLUSTER: Suite = Suite {
     file: simulation::CLUSTER,
@@ -204,6 +210,8 @@ impl<'a> Runner<'a> {
             &[CLUSTER, UNIT_TESTS]
         } else if Some(self.chapter) == Chapter::new(3) {
             &[STORAGE]
+        } else if Some(self.chapter) == Chapter::parse("05b") {
+            &[STORIES]
         } else {
             &[]
         }
@@ -248,7 +256,9 @@ impl<'a> Runner<'a> {
                     Outcome::Died(format!("your {} has no tests", simulation::FOLDER))
                 }
                 Some(suite) => run(suite, &[])?,
-                None if test == STORAGE.file => Outcome::Died(format!("{test} is missing")),
+                None if [STORAGE.file, STORIES.file].contains(&test) => {
+                    Outcome::Died(format!("{test} is missing"))
+                }
                 None => run(&tests.lesson, &["--exact", test])?,
             };
             let took = began.elapsed();

@@ -100,6 +100,29 @@ fn chapter_03_needs_the_tests_of_the_reader() {
 }
 
 #[test]
+fn sitting_05b_needs_the_stories_of_the_reader_and_chapter_05_does_not() {
+    let tiny = with_chapter("05");
+    for name in ["Cargo.toml", "src/main.rs", "tests/lesson.rs"] {
+        let text = tiny.read(&format!("chapters/05-tiny/{name}"));
+        let text = text.replace("../../../", "../../../../../");
+        tiny.write(&format!("chapters/05-tiny/sittings/05b/{name}"), &text);
+    }
+    tiny.write("mine/small/src/main.rs", PROGRAM);
+    expect(&tiny, "test 05", 0, &["passes the tests of chapter 05"]);
+    expect(&tiny, "test 05b", 1, &["src/stories.rs is missing"]);
+    let main = format!("#[cfg(test)] mod stories;\n{PROGRAM}");
+    tiny.write("mine/small/src/main.rs", &main);
+    for (stories, code, said) in [
+        ("", 1, "no test ran"),
+        ("#[test] fn a() { panic!(\"deposed\") }", 1, "deposed"),
+        ("#[test] fn a() {}", 0, "holds the stories in"),
+    ] {
+        tiny.write("mine/small/src/stories.rs", stories);
+        expect(&tiny, "test 05b", code, &[said]);
+    }
+}
+
+#[test]
 fn chapter_18_needs_both_the_simulation_of_the_book_and_that_of_the_reader() {
     const SIM: &str = r#"#[test] fn seeds_pass() {
         let (name, sum) = (env!("CARGO_PKG_NAME"), crate::double(10));

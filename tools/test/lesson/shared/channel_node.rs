@@ -81,7 +81,7 @@ pub(crate) fn prints_numbers(arguments: &[&str], numbers: &[u64], times: usize) 
 
 /// A message that cannot be queued is dropped.
 pub(crate) fn full_inboxes() {
-    claim("05 Send", || {
+    claim("05a Send", || {
         let (peers, inboxes) = Peers::new(2);
         let capacity = inboxes[1].capacity().ok_or("An inbox has no limit.")?;
         let (done, result) = crossbeam_channel::bounded(1);
@@ -115,7 +115,7 @@ pub(crate) fn full_inboxes() {
 
 /// A follower does not forward proposals.
 pub(crate) fn forwarding() {
-    claim("05 Three settings for several nodes", || {
+    claim("05b What becomes of a proposal", || {
         let result = Cluster::<Tested>::new(2)?.node(2).propose(1);
         ensure!(
             result.is_err(),

@@ -246,7 +246,7 @@ impl<N: Subject> Member<N> {
                 if let Some(promise) = promises::unkept(&message, &storage) {
                     let why =
                         format!("{sends} before it has stored {promise}. Persist, then send.");
-                    violation("05 Make it fail", why);
+                    violation("05a Make it fail", why);
                 }
                 if let Some(disk) = &disk
                     && let Some(promise) = promises::unkept(&message, &after_power_failure(disk))

@@ -14,7 +14,8 @@ pub struct State {
 impl State {
     /// Applies a command, which is a number in eight bytes.
     pub fn add(&mut self, command: &[u8]) -> Result<()> {
-        let number = u64::from_le_bytes(command.try_into()?);
+        let bytes = command.try_into().or(Err("a command must be 8 bytes"))?;
+        let number = u64::from_le_bytes(bytes);
         self.sum = self.sum.wrapping_add(number);
         Ok(())
     }
@@ -26,7 +27,8 @@ impl State {
 
     /// Rebuilds a state from the bytes of a snapshot.
     pub fn restore(bytes: &[u8]) -> Result<Self> {
-        let sum = u64::from_le_bytes(bytes.try_into()?);
+        let bytes = bytes.try_into().or(Err("a snapshot must be 8 bytes"))?;
+        let sum = u64::from_le_bytes(bytes);
         Ok(State { sum })
     }
 }

@@ -198,6 +198,10 @@ impl State {
         if name == "svg" && !has(tag, "xmlns") {
             text.push_str(" xmlns=\"http://www.w3.org/2000/svg\"");
         }
+        // Not every e-reader can unfold an answer.
+        if name == "details" && attribute(tag, "class") == Some("answer") {
+            text.push_str(" open=\"open\"");
+        }
         for attribute in &tag.attrs {
             let html_name = &*attribute.name.local;
             let name = if is_in_svg {

@@ -16,7 +16,7 @@ pub fn all<N: Subject>() {
 
 /// A new node receives the whole log, and then each new command.
 pub fn joining<N: Subject>() {
-    claim("05 By hand", || {
+    claim("05a By hand", || {
         let mut cluster = Cluster::<N>::new(1)?;
         cluster.propose(1, [10, 20, 30])?;
         cluster.expect(1, [10, 20, 30], "After three proposals")?;
@@ -29,7 +29,7 @@ pub fn joining<N: Subject>() {
 
 /// A command is applied only once a majority has it.
 pub fn majority<N: Subject>() {
-    claim("05 By hand", || {
+    claim("05a By hand", || {
         let mut cluster = Cluster::<N>::new(2)?;
         cluster.isolated = vec![2];
         cluster.propose(1, [10])?;
@@ -42,7 +42,7 @@ pub fn majority<N: Subject>() {
 
 /// Votes and entries are stored before they are announced, which [`Cluster`] checks throughout.
 pub fn promises<N: Subject>() {
-    claim("05 Make it fail", || {
+    claim("05a Make it fail", || {
         let mut cluster = Cluster::<N>::new(3)?;
         cluster.isolated = vec![1];
         cluster.propose(1, [1, 2, 3])?;
@@ -81,7 +81,7 @@ pub fn promises<N: Subject>() {
 
 /// An invalid message is ignored, but a fatal error stops the node.
 pub fn invalid_messages<N: Subject>() {
-    claim("05 Send", || {
+    claim("05a Send", || {
         let mut cluster = Cluster::<N>::new(2)?;
         // No snapshot can cover these entries, because they are not committed.
         cluster.act(1, |node| node.propose(1).and_then(|()| node.propose(2)))?;
@@ -127,7 +127,7 @@ pub fn invalid_messages<N: Subject>() {
 
 /// The engine learns of a message that cannot be queued.
 pub fn unreachable<N: Subject>() {
-    claim("05 Send", || {
+    claim("05a Send", || {
         let mut cluster = Cluster::<N>::new(2)?;
         cluster.act(1, |node| node.propose(1))?;
         let before = cluster.status(1).progress[&2].state;
@@ -146,7 +146,7 @@ pub fn unreachable<N: Subject>() {
 
 /// A node that is cut off starts no new term.
 pub fn pre_vote<N: Subject>() {
-    claim("05 Three settings for several nodes", || {
+    claim("05b A follower is cut off", || {
         let mut cluster = Cluster::<N>::new(2)?;
         cluster.time_out(2)?;
         ensure!(

@@ -1,0 +1,69 @@
+//! Runs nodes in one thread. The caller decides when each message arrives.
+
+use std::collections::BTreeMap;
+
+use crossbeam_channel::Receiver;
+use raft_kernel::{Message, NodeId, Role};
+
+use super::node::Node;
+use super::peers::Peers;
+use super::{Result, show};
+
+/// Nodes, and the messages between them.
+pub struct Cluster {
+    nodes: BTreeMap<NodeId, Node>,
+    inboxes: Vec<Receiver<Message>>,
+}
+
+impl Cluster {
+    /// Creates the nodes 1 to `size`, with empty logs.
+    pub fn new(size: NodeId) -> Result<Self> {
+        let (peers, inboxes) = Peers::new(size);
+        let mut nodes = BTreeMap::new();
+        for id in 1..=size {
+            nodes.insert(id, Node::new(id, peers.clone())?);
+        }
+        Ok(Cluster { nodes, inboxes })
+    }
+
+    /// Returns one of the nodes.
+    pub fn node(&mut self, id: NodeId) -> Result<&mut Node> {
+        Ok(self.nodes.get_mut(&id).ok_or("there is no such node")?)
+    }
+
+    /// Lets all nodes work, and then takes a message out of an inbox.
+    pub fn next_message(&mut self) -> Result<Option<Message>> {
+        for node in self.nodes.values_mut() {
+            node.settle()?;
+        }
+        Ok(self.inboxes.iter().find_map(|inbox| inbox.try_recv().ok()))
+    }
+
+    /// Prints a message, and passes it to its receiver.
+    pub fn deliver(&mut self, message: Message) -> Result<()> {
+        show::message(&message);
+        self.node(message.to)?.step(message)
+    }
+
+    /// Delivers messages until there are none left, and prints the result.
+    pub fn deliver_all(&mut self) -> Result<()> {
+        while let Some(message) = self.next_message()? {
+            self.deliver(message)?;
+        }
+        for node in self.nodes.values() {
+            println!("  {}", node.status()?);
+        }
+        Ok(())
+    }
+
+    /// Makes node 1 the leader of a cluster of one.
+    pub fn bootstrap(&mut self) -> Result<()> {
+        let node = self.node(1)?;
+        node.bootstrap(&[1])?;
+        while node.raft().role() != Role::Leader {
+            node.tick()?;
+            node.settle()?;
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,64 @@
+//! The claims of sitting 05a. `cargo exercise test 05a` checks them on your own crate.
+
+// The program is compiled against wrappers that watch it; see `tools/test/lesson`.
+extern crate lesson as raft_kernel;
+
+#[allow(dead_code, unreachable_pub)]
+#[path = "../src/main.rs"]
+mod program;
+
+#[allow(dead_code, reason = "forwarding is turned off in the next sitting")]
+#[path = "../../../../../tools/test/lesson/shared/channel_node.rs"]
+mod channel_node;
+
+use channel_node::{Tested, prints_numbers};
+use lesson::claims::replication;
+use lesson::processes::Program;
+use lesson::{Result, claim};
+use program::node::Node;
+use program::state::State;
+
+const PROGRAM: Program = Program(env!("CARGO_BIN_EXE_ch05a-small"));
+
+fn command(number: u8) -> [u8; 1] {
+    [number]
+}
+
+fn describe(state: &State) -> String {
+    state.to_string()
+}
+
+fn settle(node: &mut Node) -> Result {
+    node.settle()
+}
+
+#[test]
+fn a_new_node_receives_the_whole_log() {
+    replication::joining::<Tested>();
+}
+
+#[test]
+fn a_command_is_applied_only_once_a_majority_has_it() {
+    replication::majority::<Tested>();
+}
+
+#[test]
+fn a_node_persists_before_it_sends() {
+    replication::promises::<Tested>();
+}
+
+#[test]
+fn only_a_fatal_error_stops_a_node() {
+    replication::invalid_messages::<Tested>();
+}
+
+#[test]
+fn a_message_that_cannot_be_queued_is_dropped_and_reported() {
+    channel_node::full_inboxes();
+    replication::unreachable::<Tested>();
+}
+
+#[test]
+fn two_nodes_agree_when_their_messages_are_delivered_by_hand() {
+    claim("05a By hand", || prints_numbers(&[], &[10, 20, 30, 40], 2));
+}

@@ -1,0 +1,133 @@
+//! A node: the engine, its storage and its state machine.
+
+use raft_kernel::{
+    Change, ConfChange, Config, Entry, MemoryStorage, Message, NodeId, Payload, Proposed, RawNode,
+    Storage,
+};
+
+use super::Result;
+use super::peers::Peers;
+use super::state::State;
+
+/// One member of the cluster.
+pub struct Node {
+    raft: RawNode<MemoryStorage>,
+    storage: MemoryStorage,
+    state: State,
+    peers: Peers,
+}
+
+impl Node {
+    /// Creates a node with an empty log.
+    pub fn new(id: NodeId, peers: Peers) -> Result<Self> {
+        let storage = MemoryStorage::new();
+        let config = Config {
+            seed: 7,
+            forward_proposals: false,
+            ..Config::new(id)
+        };
+        Ok(Node {
+            raft: RawNode::new(&config, storage.clone())?,
+            storage,
+            state: State::default(),
+            peers,
+        })
+    }
+
+    /// Creates a cluster. Call this on each of the voters.
+    pub fn bootstrap(&mut self, voters: &[NodeId]) -> Result<()> {
+        Ok(self.raft.bootstrap(voters.iter().map(|&id| (id, "")))?)
+    }
+
+    /// Advances the engine's clock.
+    pub fn tick(&mut self) -> Result<()> {
+        Ok(self.raft.tick()?)
+    }
+
+    /// Passes a message from another node to the engine.
+    pub fn step(&mut self, message: Message) -> Result<()> {
+        match self.raft.step(message) {
+            Err(error) if error.is_fatal() => return Err(error.into()),
+            Err(error) => eprintln!("ignored a message: {error}"),
+            Ok(()) => {}
+        }
+        Ok(())
+    }
+
+    /// Proposes a command. It may or may not be applied later.
+    pub fn propose(&mut self, command: &[u8]) -> Result<Proposed> {
+        Ok(self.raft.propose(command.to_vec())?)
+    }
+
+    /// Proposes to make another node a voter.
+    pub fn add_voter(&mut self, id: NodeId) -> Result<Proposed> {
+        let change = ConfChange::single(Change::AddVoter(id));
+        Ok(self.raft.propose_conf_change(change)?)
+    }
+
+    /// Returns the engine, for questions such as the node's role.
+    pub fn raft(&self) -> &RawNode<MemoryStorage> {
+        &self.raft
+    }
+
+    /// Returns the state as of the last applied entry.
+    pub fn state(&self) -> &State {
+        &self.state
+    }
+
+    /// Describes the node in one line.
+    pub fn status(&self) -> Result<String> {
+        let (id, role, term) = (self.raft.id(), self.raft.role(), self.raft.term());
+        let log = self.storage.first_index()?..=self.storage.last_index()?;
+        let state = &self.state;
+        Ok(format!("node {id}: {role}, t{term}, log {log:?}, {state}"))
+    }
+
+    /// Handles one `Ready` after another, until the engine has no more work.
+    pub fn settle(&mut self) -> Result<()> {
+        while self.raft.has_ready() {
+            self.turn()?;
+        }
+        Ok(())
+    }
+
+    fn turn(&mut self) -> Result<()> {
+        let mut ready = self.raft.ready()?;
+
+        // Persist.
+        self.storage.append(&ready.append.entries)?;
+        if let Some(hard_state) = ready.append.hard_state {
+            self.storage.set_hard_state(hard_state);
+        }
+
+        // Send.
+        for message in ready.take_messages() {
+            self.send(message);
+        }
+
+        // Apply.
+        for entry in &ready.apply.entries {
+            self.apply(entry)?;
+        }
+
+        Ok(self.raft.advance(ready)?)
+    }
+
+    fn send(&mut self, message: Message) {
+        let to = message.to;
+        if !self.peers.send(message) {
+            self.raft.report_unreachable(to);
+        }
+    }
+
+    fn apply(&mut self, entry: &Entry) -> Result<()> {
+        match &entry.payload {
+            Payload::Command(command) => self.state.add(command)?,
+            Payload::ConfChange(change) => {
+                self.raft.apply_conf_change(change)?;
+            }
+            Payload::Empty => {}
+        }
+        Ok(())
+    }
+}

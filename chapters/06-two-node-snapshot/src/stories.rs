@@ -1,0 +1,110 @@
+//! Stories of three nodes. Watch one with `cargo test -q --bins NAME -- --nocapture`.
+
+use super::Result;
+use super::cluster::Cluster;
+use super::script::ALL;
+
+#[test]
+fn an_election() -> Result<()> {
+    let mut cluster = Cluster::of_three()?;
+    cluster.time_out(1)?;
+    cluster.talk(&ALL)?;
+    assert_eq!(cluster.describe(1)?, "t2 leader [4 t2 -]");
+    assert_eq!(cluster.describe(3)?, "t2 follower [4 t2 -]");
+    Ok(())
+}
+
+#[test]
+fn a_split_vote() -> Result<()> {
+    // Node 3 is away, and the others time out together.
+    let mut cluster = Cluster::of_three()?;
+    cluster.time_out(1)?;
+    cluster.time_out(2)?;
+    cluster.talk(&[1, 2])?;
+
+    // The next time, one of them is first.
+    cluster.time_out(2)?;
+    cluster.talk(&[1, 2])?;
+    assert_eq!(cluster.describe(2)?, "t3 leader [4 t3 -]");
+    Ok(())
+}
+
+#[test]
+fn a_lonely_follower() -> Result<()> {
+    // Node 3 is cut off, and misses its leader twice.
+    let mut cluster = Cluster::led_by_node_1()?;
+    cluster.time_out(3)?;
+    cluster.time_out(3)?;
+    cluster.talk(&[1, 2])?;
+
+    // It is back in time for the next heartbeat.
+    cluster.tick(1)?;
+    cluster.talk(&ALL)?;
+    assert_eq!(cluster.describe(1)?, "t2 leader [4 t2 -]");
+    Ok(())
+}
+#[test]
+fn a_lost_leader() -> Result<()> {
+    // Node 1 is cut off, but its client can still reach it.
+    let mut cluster = Cluster::led_by_node_1()?;
+    cluster.propose(1, 99)?;
+    cluster.talk(&[2, 3])?;
+    assert_eq!(cluster.describe(1)?, "t2 leader [4 t2 -] [5 t2 99]?");
+
+    // The others miss it, one after the other.
+    cluster.time_out(2)?;
+    cluster.talk(&[2, 3])?;
+    cluster.time_out(3)?;
+    cluster.talk(&[2, 3])?;
+    assert_eq!(cluster.describe(3)?, "t3 leader [4 t2 -] [5 t3 -]");
+
+    // The network heals, and both leaders send heartbeats.
+    cluster.tick(1)?;
+    cluster.tick(3)?;
+    cluster.talk(&ALL)?;
+    assert_eq!(cluster.describe(1)?, "t3 follower [4 t2 -] [5 t3 -]");
+    Ok(())
+}
+
+#[test]
+fn a_stale_candidate() -> Result<()> {
+    // Node 3 misses the command 10, and then node 1 is gone for good.
+    let mut cluster = Cluster::led_by_node_1()?;
+    cluster.propose(1, 10)?;
+    cluster.talk(&[1, 2])?;
+
+    // Both miss their leader, but node 2's messages are lost.
+    cluster.time_out(2)?;
+    cluster.talk(&[])?;
+    cluster.time_out(3)?;
+    cluster.talk(&[2, 3])?;
+
+    // Node 2 tries again.
+    cluster.time_out(2)?;
+    cluster.talk(&[2, 3])?;
+    let log = "[4 t2 -] [5 t2 10] [6 t3 -]";
+    assert_eq!(cluster.describe(3)?, format!("t3 follower {log}"));
+    Ok(())
+}
+
+#[test]
+fn a_split_brain() -> Result<()> {
+    // The mistake: node 1 gets another list of voters.
+    let mut cluster = Cluster::new(3)?;
+    cluster.node(1)?.bootstrap(&[1])?;
+    cluster.node(2)?.bootstrap(&ALL)?;
+    cluster.node(3)?.bootstrap(&ALL)?;
+    cluster.talk(&ALL)?;
+    cluster.time_out(1)?;
+    cluster.time_out(2)?;
+    cluster.talk(&[2, 3])?;
+
+    // The network is fine, and each leader has a client.
+    cluster.propose(1, 10)?;
+    cluster.propose(2, 99)?;
+    cluster.tick(2)?;
+    cluster.talk(&ALL)?;
+    assert_eq!(cluster.describe(1)?, "t2 leader [2 t2 -] [3 t2 10]");
+    assert_eq!(cluster.describe(2)?, "t2 leader [4 t2 -] [5 t2 99]");
+    Ok(())
+}
