@@ -1,6 +1,6 @@
 //! Tells the student's story on a correct engine, and on one with a bug.
 
-use std::panic::catch_unwind;
+use std::panic::{catch_unwind, resume_unwind};
 
 use ex05_two_node_cluster::stage::{Cluster, Engine};
 use ex05_two_node_cluster::story::story;
@@ -14,7 +14,11 @@ fn failure(engine: Engine) -> Option<String> {
         Err(panic) => {
             let text = panic.downcast_ref::<String>().map(String::as_str);
             let text = text.or(panic.downcast_ref::<&str>().copied());
-            Some(text.unwrap_or("it panicked").to_owned())
+            let text = text.unwrap_or("it panicked").to_owned();
+            if text.starts_with("not yet implemented") {
+                resume_unwind(panic);
+            }
+            Some(text)
         }
     }
 }
