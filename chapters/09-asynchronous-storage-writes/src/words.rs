@@ -18,8 +18,8 @@ pub fn print(message: &Message) {
             format!("Vote for me! I end at {last_index} t{last_term}."),
         Body::RequestVoteResponse(Granted) => "You have my vote.".into(),
         Body::RequestVoteResponse(_) => "No.".into(),
-        Body::AppendEntries { entries, commit, .. } if entries.is_empty() =>
-            format!("Committed up to {commit}."),
+        Body::AppendEntries { entries, prev_index, commit, .. } if entries.is_empty() =>
+            format!("Got {prev_index}? Committed up to {commit}."),
         Body::AppendEntries { entries, prev_index, prev_term, .. } => {
             let boxes: Vec<_> = entries.iter().map(draw::entry).collect();
             format!("After {prev_index} t{prev_term}, put {}.", boxes.join(" "))

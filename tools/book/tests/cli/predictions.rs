@@ -1,10 +1,11 @@
 //! Every prediction hides its answer.
 
 use crate::fixture::Book;
+use crate::steps::{PAGE, chapter};
 
 fn page(answer: &str) -> Book {
     let question = "> [!TIP]\n> **Predict.** Who wins?\n> And why?";
-    Book::with_page(&format!("# Page\n\n{question}\n\n{answer}\n"))
+    chapter(&format!("# Page\n\n{question}\n\n{answer}\n"))
 }
 
 fn folded(text: &str) -> String {
@@ -15,7 +16,7 @@ fn folded(text: &str) -> String {
 fn an_answer_must_be_folded() {
     page(&folded("Nobody.")).check().assert_success();
     page("Nobody.").check().finds(
-        "book/src/page.md:4",
+        &format!("{PAGE}:4"),
         "the answer to this prediction is not hidden\n",
     );
 }
@@ -24,7 +25,7 @@ fn an_answer_must_be_folded() {
 fn an_answer_must_not_hide_a_step() {
     let step = "```toml,append=Cargo.toml\nrand = \"0.10\"\n```";
     page(&folded(step)).check().finds(
-        "book/src/page.md:4",
+        &format!("{PAGE}:4"),
         "the answer to this prediction hides a change to a file\n",
     );
 }

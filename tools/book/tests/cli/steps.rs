@@ -2,9 +2,9 @@
 
 use crate::fixture::Book;
 
-const PAGE: &str = "book/src/01-page.md";
+pub(crate) const PAGE: &str = "book/src/01-page.md";
 
-fn chapter(text: &str) -> Book {
+pub(crate) fn chapter(text: &str) -> Book {
     let book = Book::new();
     let summary = book.read("book/src/SUMMARY.md") + "- [Chapter](01-page.md)\n";
     book.write("book/src/SUMMARY.md", &summary);
