@@ -58,6 +58,7 @@ impl Cluster {
 
     /// Returns a node's term, role and log, as in `t2 leader [4 t2 -]`.
     pub fn describe(&mut self, id: NodeId) -> Result<String> {
+        self.node(id)?.settle()?;
         let raft = self.node(id)?.raft();
         let (term, role, log) = (raft.term(), raft.role(), draw::log(raft.storage())?);
         Ok(format!("t{term} {role} {log}").trim_end().to_owned())

@@ -23,7 +23,8 @@ pub fn story(cluster: &mut Cluster) -> Result<()> {
     cluster.tick(1)?;
     cluster.talk(&[1, 2])?;
 
-    // Both miss node 3. Node 1 has the longer log, but not the committed entry 5.
+    // Both time out. Node 1 has the longer log, but not the committed entry 5. With the bug, it
+    // wins. Only a second guard then saves that entry: node 2 knows that it is committed.
     cluster.time_out(2)?;
     cluster.talk(&[])?;
     cluster.time_out(1)?;

@@ -31,7 +31,7 @@ fn a_split_vote() -> Result<()> {
 
 #[test]
 fn a_lonely_follower() -> Result<()> {
-    // Node 3 is cut off, and misses its leader twice.
+    // Node 3 is cut off, and times out twice.
     let mut cluster = Cluster::led_by_node_1()?;
     cluster.time_out(3)?;
     cluster.time_out(3)?;
@@ -51,7 +51,7 @@ fn a_lost_leader() -> Result<()> {
     cluster.talk(&[2, 3])?;
     assert_eq!(cluster.describe(1)?, "t2 leader [4 t2 -] [5 t2 99]?");
 
-    // The others miss it, one after the other.
+    // The others time out, one after the other.
     cluster.time_out(2)?;
     cluster.talk(&[2, 3])?;
     cluster.time_out(3)?;
@@ -68,12 +68,12 @@ fn a_lost_leader() -> Result<()> {
 
 #[test]
 fn a_stale_candidate() -> Result<()> {
-    // Node 3 misses the command 10, and then node 1 is gone for good.
+    // The command 10 does not reach node 3, and then node 1 is gone for good.
     let mut cluster = Cluster::led_by_node_1()?;
     cluster.propose(1, 10)?;
     cluster.talk(&[1, 2])?;
 
-    // Both miss their leader, but node 2's messages are lost.
+    // Both time out, but node 2's messages are lost.
     cluster.time_out(2)?;
     cluster.talk(&[])?;
     cluster.time_out(3)?;
@@ -95,11 +95,13 @@ fn a_split_brain() -> Result<()> {
     cluster.node(2)?.bootstrap(&ALL)?;
     cluster.node(3)?.bootstrap(&ALL)?;
     cluster.talk(&ALL)?;
+
+    // Its cable is plugged in late, after the first timeouts.
     cluster.time_out(1)?;
     cluster.time_out(2)?;
     cluster.talk(&[2, 3])?;
 
-    // The network is fine, and each leader has a client.
+    // From now on, the network is fine, and each leader has a client.
     cluster.propose(1, 10)?;
     cluster.propose(2, 99)?;
     cluster.tick(2)?;

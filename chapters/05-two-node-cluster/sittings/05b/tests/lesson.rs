@@ -13,7 +13,9 @@ mod channel_node;
 use channel_node::{Tested, prints_numbers};
 use lesson::claims::replication;
 use lesson::processes::Program;
-use lesson::{NodeId, Result, Role, Storage, claim, ensure};
+use lesson::{
+    Entry, HardState, MemoryStorage, NodeId, Payload, Result, Role, Storage, claim, ensure,
+};
 use program::cluster::Cluster;
 use program::node::Node;
 use program::state::State;
@@ -37,8 +39,30 @@ fn role_and_term(cluster: &mut Cluster, id: NodeId) -> Result<(Role, u64)> {
     Ok((raft.role(), raft.term()))
 }
 
-#[test]
-fn the_node_that_times_out_is_elected() {
+fn drawing() {
+    claim("03 Draw your own log", || {
+        let storage = MemoryStorage::new();
+        let entries = [(1, Payload::Empty), (2, Payload::Command(vec![10].into()))];
+        storage.append(&entries.map(|(index, payload)| Entry {
+            term: 2,
+            index,
+            payload,
+        }))?;
+        storage.set_hard_state(HardState {
+            term: 2,
+            vote: None,
+            commit: 1,
+        });
+        let (found, expected) = (program::draw::log(&storage)?, "[1 t2 -] [2 t2 10]?");
+        ensure!(
+            found == expected,
+            "`draw::log` should return `{expected}`, but returns `{found}`."
+        );
+        Ok(())
+    });
+}
+
+fn election() {
     claim("05b An election", || {
         let mut cluster = Cluster::of_three()?;
         cluster.time_out(3)?;
@@ -53,7 +77,13 @@ fn the_node_that_times_out_is_elected() {
 }
 
 #[test]
+fn the_node_that_times_out_is_elected() {
+    election();
+}
+
+#[test]
 fn only_the_nodes_in_the_group_talk_and_other_messages_are_lost() {
+    election();
     claim("05b Say it in words", || {
         let mut cluster = Cluster::of_three()?;
         cluster.time_out(1)?;
@@ -83,6 +113,8 @@ fn only_the_nodes_in_the_group_talk_and_other_messages_are_lost() {
 
 #[test]
 fn a_command_is_committed_when_a_heartbeat_finds_a_follower_without_it() {
+    drawing();
+    election();
     claim("05b A follower is cut off", || {
         let mut cluster = Cluster::led_by_node_1()?;
         cluster.propose(1, 7)?;
