@@ -12,6 +12,7 @@ use tokio::sync::oneshot;
 use super::membership::{self, Decision};
 use super::peers::Peers;
 use super::protocol::{Frame, Member, Request, Response};
+use super::report::say;
 use super::state::State;
 use super::{Result, wire};
 
@@ -113,7 +114,7 @@ impl Node {
     }
 
     /// Describes the node in one line.
-    fn status(&self) -> String {
+    pub fn status(&self) -> String {
         let (id, role, state) = (self.raft.id(), self.raft.role(), &self.state);
         let (term, voters) = (self.storage.hard_state().term, &self.conf_state.voters);
         format!("node {id}: {role}, term {term}, {state}, voters {voters:?}")
@@ -198,6 +199,8 @@ impl Node {
 
     /// Replaces the log and the state machine with a snapshot from the leader.
     fn install(&mut self, snapshot: &Snapshot) -> Result<()> {
+        let (id, index) = (self.raft.id(), snapshot.index);
+        say(format!("node {id}: received a snapshot at entry {index}"));
         self.state = State::restore(&snapshot.data)?;
         self.conf_state = snapshot.conf_state.clone();
         // A snapshot does not say which commands went into it, so these outcomes are unknown.
@@ -212,6 +215,8 @@ impl Node {
         }
         let (conf_state, data) = (self.conf_state.clone(), self.state.snapshot()?);
         self.storage.create_snapshot(applied, conf_state, data)?;
+        let id = self.raft.id();
+        say(format!("node {id}: took a snapshot at entry {applied}"));
         Ok(self.storage.compact(applied)?)
     }
 

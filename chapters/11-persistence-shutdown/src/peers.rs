@@ -8,6 +8,7 @@ use tokio::net::TcpStream;
 use tokio::sync::mpsc;
 
 use super::protocol::Frame;
+use super::report::complain;
 use super::{Result, wire};
 
 /// The number of frames that can wait for one peer.
@@ -37,10 +38,14 @@ async fn deliver(to: SocketAddr, mut frames: mpsc::Receiver<Frame>) {
     let mut connection = None;
     while let Some(frame) = frames.recv().await {
         let sending = send_on(connection.take(), to, &frame);
-        match tokio::time::timeout(SEND_TIMEOUT, sending).await {
-            Ok(Ok(stream)) => connection = Some(stream),
-            // The waiting frames are out of date by now. The engine repeats what still matters.
-            _ => while frames.try_recv().is_ok() {},
+        let in_time = tokio::time::timeout(SEND_TIMEOUT, sending).await;
+        match in_time.unwrap_or_else(|_| Err("it does not respond".into())) {
+            Ok(stream) => connection = Some(stream),
+            Err(error) => {
+                complain(format!("cannot send to {to}: {error}"));
+                // The waiting frames are out of date. The engine repeats what still matters.
+                while frames.try_recv().is_ok() {}
+            }
         }
     }
 }

@@ -11,6 +11,7 @@ use tokio::time::{MissedTickBehavior, interval, sleep, timeout};
 
 use super::node::{Node, Reply};
 use super::protocol::{Frame, Request};
+use super::report::{complain, say};
 use super::{Result, wire};
 
 const TICK: Duration = Duration::from_millis(100);
@@ -38,8 +39,13 @@ pub async fn run(mut node: Node, listener: TcpListener) -> Result<()> {
     // A burst of missed ticks would start an election after every pause.
     clock.set_missed_tick_behavior(MissedTickBehavior::Delay);
     let mut batch = Vec::new();
+    let mut shown = String::new();
     loop {
         node.settle()?;
+        if node.status() != shown {
+            shown = node.status();
+            say(shown.clone());
+        }
         tokio::select! {
             _ = clock.tick() => node.tick()?,
             _ = inputs.recv_many(&mut batch, INBOX) => {}
@@ -61,13 +67,22 @@ async fn accept(listener: TcpListener, inbox: mpsc::Sender<Input>) {
         }
         match listener.accept().await {
             Ok((stream, _)) => {
-                connections.spawn(receive(stream, inbox.clone()));
+                connections.spawn(serve(stream, inbox.clone()));
             }
             Err(error) => {
-                eprintln!("cannot accept a connection: {error}");
+                complain(format!("cannot accept a connection: {error}"));
                 sleep(TICK).await;
             }
         }
+    }
+}
+
+async fn serve(stream: TcpStream, inbox: mpsc::Sender<Input>) {
+    // An I/O error only means that the other side has gone, as every client does in the end.
+    if let Err(error) = receive(stream, inbox).await
+        && !error.is::<std::io::Error>()
+    {
+        complain(format!("closed a connection: {error}"));
     }
 }
 

@@ -12,6 +12,7 @@ pub mod node;
 pub mod peers;
 pub mod protocol;
 pub mod record;
+pub mod report;
 pub mod server;
 pub mod start;
 pub mod state;

@@ -11,7 +11,7 @@ use super::disk::Disk;
 use super::node::Node;
 use super::protocol::{Member, Request};
 use super::system::{self, TcpListener};
-use super::{Result, server};
+use super::{Result, report, server};
 
 /// A failed `join` keeps its directory, because an earlier request may have taken effect.
 const JOIN_ADVICE: &str =
@@ -99,7 +99,8 @@ async fn listen(id: NodeId, address: SocketAddr) -> Result<(Member, TcpListener)
     let bound = system::bind(address).await;
     let (address, listener) = bound.map_err(|why| format!("cannot listen on {address}: {why}"))?;
     let process = std::process::id();
-    println!("node {id} listens on {address}, in process {process}");
+    let line = format!("node {id} listens on {address}, in process {process}");
+    report::print(&line);
     let member = Member {
         id,
         address,
@@ -113,7 +114,7 @@ async fn join(member: Member, via: SocketAddr) -> Result<()> {
     loop {
         match client::ask(via, Request::Join(member)).await {
             Outcome::Done(result) => {
-                println!("joined: {result}");
+                report::print(&format!("joined: {result}"));
                 return Ok(());
             }
             Outcome::Failed(why) => return Err(format!("cannot join: {why}").into()),

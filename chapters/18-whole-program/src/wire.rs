@@ -24,7 +24,8 @@ pub fn encode(value: &impl Serialize) -> Result<Vec<u8>> {
 /// Decodes a value. The limit also applies to the lengths inside it.
 pub fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Result<T> {
     let format = bincode::config::legacy().with_limit::<MAX_BYTES>();
-    let (value, _length) = bincode::serde::decode_from_slice(bytes, format)?;
+    let (value, _length) = bincode::serde::decode_from_slice(bytes, format)
+        .map_err(|_| "cannot decode a value; was it written by a different program?")?;
     Ok(value)
 }
 
@@ -37,7 +38,8 @@ pub fn encode_stored(value: &impl Serialize) -> Result<Vec<u8>> {
 /// Decodes a value from a file. The limit is the greatest length that a record can have.
 pub fn decode_stored<T: DeserializeOwned>(bytes: &[u8]) -> Result<T> {
     let format = bincode::config::legacy().with_limit::<{ u32::MAX as usize }>();
-    let (value, _length) = bincode::serde::decode_from_slice(bytes, format)?;
+    let (value, _length) = bincode::serde::decode_from_slice(bytes, format)
+        .map_err(|_| "cannot decode the file; was it written by a different program?")?;
     Ok(value)
 }
 

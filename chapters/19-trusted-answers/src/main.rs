@@ -13,6 +13,7 @@ pub mod peers;
 pub mod protocol;
 pub mod reads;
 pub mod record;
+pub mod report;
 pub mod server;
 pub mod sessions;
 #[cfg(test)]

@@ -14,6 +14,7 @@ use super::membership::{self, Decision};
 use super::peers::Peers;
 use super::protocol::{Frame, Member, Request, Response};
 use super::reads::Reads;
+use super::report::say;
 use super::state::State;
 use super::{Result, system, wire};
 
@@ -46,8 +47,13 @@ impl Node {
         let (member, storage) = (disk.member, disk.storage.clone());
         let snapshot = storage.snapshot()?;
         let mut state = State::default();
+        let (id, index, commit) = (member.id, snapshot.index, storage.hard_state().commit);
         if !snapshot.is_empty() {
             state = State::restore(&snapshot.data)?;
+            say(format!("node {id}: restored the snapshot at entry {index}"));
+        }
+        if commit > index {
+            say(format!("node {id}: replaying the log to entry {commit}"));
         }
         let config = Config {
             seed: system::random(),
@@ -121,7 +127,7 @@ impl Node {
     }
 
     /// Describes the node in one line.
-    fn status(&self) -> String {
+    pub fn status(&self) -> String {
         let (id, role, state) = (self.raft.id(), self.raft.role(), &self.state);
         let (term, voters) = (self.storage.hard_state().term, &self.conf_state.voters);
         format!("node {id}: {role}, term {term}, {state}, voters {voters:?}")
@@ -213,6 +219,8 @@ impl Node {
 
     /// Replaces the log and the state machine with a snapshot from the leader.
     fn install(&mut self, snapshot: &Snapshot) -> Result<()> {
+        let (id, index) = (self.raft.id(), snapshot.index);
+        say(format!("node {id}: received a snapshot at entry {index}"));
         self.state = State::restore(&snapshot.data)?;
         self.conf_state = snapshot.conf_state.clone();
         // A snapshot does not say which commands went into it, so these outcomes are unknown.
@@ -227,6 +235,8 @@ impl Node {
         }
         let (conf_state, data) = (self.conf_state.clone(), self.state.snapshot()?);
         self.storage.create_snapshot(applied, conf_state, data)?;
+        let id = self.raft.id();
+        say(format!("node {id}: took a snapshot at entry {applied}"));
         Ok(self.storage.compact(applied)?)
     }
 

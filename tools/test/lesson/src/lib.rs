@@ -12,7 +12,8 @@
 //! [`Cluster`] plays the network, and checks every message against what its sender has stored.
 //! Where the program has a simulation of its own, the engine records it and gives it bugs to find.
 //! [`claims`] has the claims that later chapters must keep. Those that need the program's own types
-//! are in the folder `shared`, which the tests include.
+//! are in the folder `shared`, which the tests include. The folder `our-copy` has tests that a
+//! reader's crate need not pass.
 #![allow(clippy::missing_panics_doc, reason = "a panic is how a test fails")]
 
 pub mod claims;

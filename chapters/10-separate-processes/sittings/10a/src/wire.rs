@@ -18,7 +18,8 @@ pub fn encode(value: &impl Serialize) -> Result<Vec<u8>> {
 /// Decodes a value.
 pub fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Result<T> {
     let format = bincode::config::legacy();
-    let (value, _length) = bincode::serde::decode_from_slice(bytes, format)?;
+    let (value, _length) = bincode::serde::decode_from_slice(bytes, format)
+        .map_err(|_| "cannot decode a value; was it written by a different program?")?;
     Ok(value)
 }
 

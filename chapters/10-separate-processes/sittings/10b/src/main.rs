@@ -5,6 +5,7 @@ pub mod client;
 pub mod node;
 pub mod peers;
 pub mod protocol;
+pub mod report;
 pub mod server;
 pub mod start;
 pub mod state;

@@ -7,6 +7,7 @@ use tokio::net::TcpStream;
 use tokio::sync::mpsc;
 
 use super::protocol::Frame;
+use super::report::complain;
 use super::{Result, wire};
 
 /// The number of frames that can wait for one peer.
@@ -36,8 +37,11 @@ async fn deliver(to: SocketAddr, mut frames: mpsc::Receiver<Frame>) {
         let sending = send_on(connection.take(), to, &frame);
         match sending.await {
             Ok(stream) => connection = Some(stream),
-            // The waiting frames are out of date by now. The engine repeats what still matters.
-            _ => while frames.try_recv().is_ok() {},
+            Err(error) => {
+                complain(format!("cannot send to {to}: {error}"));
+                // The waiting frames are out of date. The engine repeats what still matters.
+                while frames.try_recv().is_ok() {}
+            }
         }
     }
 }

@@ -27,7 +27,8 @@ pub async fn run(start: Start) -> Result<()> {
     let voters: Vec<NodeId> = (1..).take(addresses.len()).collect();
     let addresses: Addresses = (1..).zip(addresses).collect();
     let own = addresses.get(&id).ok_or("this id has no address")?;
-    let listener = TcpListener::bind(own).await?;
+    let listener = TcpListener::bind(own).await;
+    let listener = listener.map_err(|error| format!("cannot listen on {own}: {error}"))?;
     let mut node = Node::new(id, addresses)?;
     node.bootstrap(&voters)?;
     server::run(node, listener).await

@@ -6,6 +6,7 @@ pub mod membership;
 pub mod node;
 pub mod peers;
 pub mod protocol;
+pub mod report;
 pub mod server;
 pub mod start;
 pub mod state;

@@ -9,7 +9,7 @@ use tokio::net::TcpListener;
 use super::client::{self, Outcome};
 use super::node::Node;
 use super::protocol::{Member, Request};
-use super::{Result, server};
+use super::{Result, report, server};
 
 /// The commands that run a node.
 #[derive(clap::Subcommand)]
@@ -56,7 +56,8 @@ async fn listen(id: NodeId, address: SocketAddr) -> Result<(Member, TcpListener)
     // If the port was 0, the system has chosen one.
     let address = listener.local_addr()?;
     let process = std::process::id();
-    println!("node {id} listens on {address}, in process {process}");
+    let line = format!("node {id} listens on {address}, in process {process}");
+    report::print(&line);
     let member = Member { id, address };
     Ok((member, listener))
 }
@@ -66,7 +67,7 @@ async fn join(member: Member, via: SocketAddr) -> Result<()> {
     loop {
         match client::ask(via, Request::Join(member)).await {
             Outcome::Done(result) => {
-                println!("joined: {result}");
+                report::print(&format!("joined: {result}"));
                 return Ok(());
             }
             Outcome::Failed(why) => return Err(format!("cannot join: {why}").into()),
