@@ -12,7 +12,7 @@ use tokio::sync::oneshot;
 use super::disk::Disk;
 use super::membership::{self, Decision};
 use super::peers::Peers;
-use super::protocol::{Frame, Member, Request, Response};
+use super::protocol::{ClusterId, Frame, Member, Request, Response};
 use super::report::say;
 use super::state::State;
 use super::{Result, wire};
@@ -77,6 +77,17 @@ impl Node {
     pub fn bootstrap(&mut self) -> Result<()> {
         let context = wire::encode(&self.member)?;
         Ok(self.raft.bootstrap([(self.member.id, context)])?)
+    }
+
+    /// Returns the id of this node's cluster, once the node has applied the first entry.
+    pub fn cluster(&self) -> Option<ClusterId> {
+        let founder = self.state.admitted.get(&1)?;
+        Some(founder.incarnation)
+    }
+
+    /// Returns whether this node knows that `cluster` is not its own.
+    pub fn is_foreign(&self, cluster: ClusterId) -> bool {
+        self.cluster().is_some_and(|own| own != cluster)
     }
 
     /// Advances the engine's clock.
@@ -170,6 +181,7 @@ impl Node {
         let to = message.to;
         let is_snapshot = matches!(message.body, MessageBody::InstallSnapshot { .. });
         let mut outcome = SnapshotOutcome::Arrived;
+        self.peers.cluster = self.cluster();
         let frame = Frame::Raft(self.member.address, message);
         let address = self.address_of(to);
         if !address.is_some_and(|address| self.peers.send(address, frame)) {

@@ -7,7 +7,7 @@ use std::time::Duration;
 use tokio::net::TcpStream;
 use tokio::sync::mpsc;
 
-use super::protocol::Frame;
+use super::protocol::{ClusterId, Frame};
 use super::report::complain;
 use super::{Result, wire};
 
@@ -16,10 +16,15 @@ const QUEUE: usize = 1024;
 /// The time allowed for connecting to a peer and writing one frame.
 const SEND_TIMEOUT: Duration = Duration::from_secs(2);
 
+/// A frame, followed by the cluster of its sender.
+type Labelled = (Frame, Option<ClusterId>);
+
 /// A queue and a task for each address that this node has sent to.
 #[derive(Default)]
 pub struct Peers {
-    queues: HashMap<SocketAddr, mpsc::Sender<Frame>>,
+    queues: HashMap<SocketAddr, mpsc::Sender<Labelled>>,
+    /// The cluster that this node belongs to, if it knows.
+    pub cluster: Option<ClusterId>,
 }
 
 impl Peers {
@@ -30,11 +35,11 @@ impl Peers {
             tokio::spawn(deliver(to, frames));
             queue
         });
-        queue.try_send(frame).is_ok()
+        queue.try_send((frame, self.cluster)).is_ok()
     }
 }
 
-async fn deliver(to: SocketAddr, mut frames: mpsc::Receiver<Frame>) {
+async fn deliver(to: SocketAddr, mut frames: mpsc::Receiver<Labelled>) {
     let mut connection = None;
     while let Some(frame) = frames.recv().await {
         let sending = send_on(connection.take(), to, &frame);
@@ -51,7 +56,7 @@ async fn deliver(to: SocketAddr, mut frames: mpsc::Receiver<Frame>) {
 }
 
 /// Sends a frame, after connecting if necessary. Returns the connection if it still works.
-async fn send_on(open: Option<TcpStream>, to: SocketAddr, frame: &Frame) -> Result<TcpStream> {
+async fn send_on(open: Option<TcpStream>, to: SocketAddr, frame: &Labelled) -> Result<TcpStream> {
     let mut stream = match open {
         Some(stream) => stream,
         None => wire::connect(to).await?,

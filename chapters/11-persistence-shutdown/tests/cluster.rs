@@ -60,7 +60,7 @@ impl Drop for Node {
 
 #[test]
 fn acknowledged_numbers_survive() {
-    // This fails if no earlier run has left anything behind.
+    // Clear away the last run. On the first one, there is nothing to remove.
     let _ = fs::remove_dir_all(DATA);
     fs::create_dir_all(DATA).unwrap();
     let one = Node::start("bootstrap 127.0.0.1:0 n1");

@@ -11,14 +11,20 @@ mod program;
 
 #[path = "../../../tools/test/lesson/shared/clients.rs"]
 mod clients;
+#[path = "../../../tools/test/lesson/shared/first_starts.rs"]
+mod first_starts;
 #[path = "../../../tools/test/lesson/shared/hazards.rs"]
 mod hazards;
 #[path = "../../../tools/test/lesson/shared/joining.rs"]
 mod joining;
+#[path = "../../../tools/test/lesson/shared/leaving.rs"]
+mod leaving;
 #[path = "../../../tools/test/lesson/shared/network_node.rs"]
 mod network_node;
 #[path = "../../../tools/test/lesson/shared/persistence.rs"]
 mod persistence;
+#[path = "../../../tools/test/lesson/shared/restarting.rs"]
+mod restarting;
 #[path = "../../../tools/test/lesson/shared/transport.rs"]
 mod transport;
 
@@ -28,12 +34,13 @@ use lesson::claims::{replication, snapshots};
 use lesson::processes::Program;
 use network_node::Tested;
 use persistence::Home;
+use restarting::read_back;
 
 const PROGRAM: Program = Program(env!("CARGO_BIN_EXE_ch11-small"));
 
 #[test]
 fn everything_that_a_node_has_promised_survives_a_power_failure() {
-    persistence::power_failures();
+    restarting::power_failures();
 }
 
 #[test]
@@ -43,28 +50,29 @@ fn a_node_stops_if_a_write_or_a_sync_fails() {
 
 #[test]
 fn the_sum_survives_when_all_processes_are_killed() {
-    persistence::kills();
+    restarting::kills();
+    leaving::coming_back();
 }
 
 #[test]
 fn a_damaged_file_is_refused_and_left_as_it_is() {
-    persistence::files();
+    restarting::files();
 }
 
 #[test]
 fn a_directory_is_neither_shared_nor_overwritten() {
-    persistence::directories();
+    restarting::directories();
 }
 
 #[test]
 fn a_member_can_leave_and_come_back_but_only_with_its_data() {
-    persistence::leaving();
+    leaving::removal();
 }
 
 #[test]
 fn a_first_start_that_was_interrupted_can_be_completed_safely() {
-    persistence::interrupted_starts();
-    persistence::interrupted_joins();
+    first_starts::interrupted_starts();
+    first_starts::interrupted_joins();
 }
 
 #[test]

@@ -11,14 +11,20 @@ mod program;
 
 #[path = "../../../tools/test/lesson/shared/clients.rs"]
 mod clients;
+#[path = "../../../tools/test/lesson/shared/first_starts.rs"]
+mod first_starts;
 #[path = "../../../tools/test/lesson/shared/hazards.rs"]
 mod hazards;
 #[path = "../../../tools/test/lesson/shared/joining.rs"]
 mod joining;
+#[path = "../../../tools/test/lesson/shared/leaving.rs"]
+mod leaving;
 #[path = "../../../tools/test/lesson/shared/network_node.rs"]
 mod network_node;
 #[path = "../../../tools/test/lesson/shared/persistence.rs"]
 mod persistence;
+#[path = "../../../tools/test/lesson/shared/restarting.rs"]
+mod restarting;
 #[path = "../../../tools/test/lesson/shared/transport.rs"]
 mod transport;
 
@@ -37,6 +43,7 @@ use program::directory::Directory;
 use program::disk::Disk;
 use program::log::{End, scan};
 use program::{contents, record, wire};
+use restarting::read_back;
 use std::fs;
 use std::path::Path;
 
@@ -45,7 +52,7 @@ const PROGRAM: Program = Program(env!("CARGO_BIN_EXE_ch12-small"));
 /// Tests the disk from the bottom up, without a node. Every test begins with this, because a
 /// cluster shows only that data was lost, and not which section's code has lost it.
 fn check_the_disk_alone() {
-    claim("11 A file that is replaced", || {
+    claim("11a A file that is replaced", || {
         let home = Home::new()?;
         Directory::create(home.data().as_ref())?.replace(b"new")?;
         ensure!(
@@ -54,7 +61,7 @@ fn check_the_disk_alone() {
         );
         Ok(())
     });
-    claim("11 What is in the file", || {
+    claim("11a What is in the file", || {
         let bytes = [record::seal(b"payload")?, b"rest".to_vec()].concat();
         ensure!(
             record::unseal(&bytes) == Some((b"payload", b"rest")),
@@ -176,7 +183,10 @@ fn reopen(file: &[u8], saved: &MemoryStorage) -> Result {
 fn check_record(written: &[u8], entry: &Entry, saved: &MemoryStorage) -> Result {
     let (_, decoded) = contents::decode(&contents::encode(member(1), saved)?)?;
     if summary(&decoded)? != summary(saved)? {
-        violation("11 The disk", "`contents` loses entries or the hard state.");
+        violation(
+            "11a The disk",
+            "`contents` loses entries or the hard state.",
+        );
     }
     let (payload, _) =
         record::unseal(written).ok_or("`save` does not write a whole, valid record.")?;
@@ -275,7 +285,7 @@ fn damage_before_the_last_record_is_refused_and_left_as_it_is() {
         for place in 0..last {
             let mut changed = log.clone();
             changed[place] ^= 1;
-            persistence::is_refused(
+            restarting::is_refused(
                 &changed,
                 &format!("a log that is damaged at byte {place}, before a valid record"),
             )?;
@@ -292,7 +302,7 @@ fn damage_before_the_last_record_is_refused_and_left_as_it_is() {
 #[test]
 fn everything_that_a_node_has_promised_survives_a_power_failure() {
     check_the_disk_alone();
-    persistence::power_failures();
+    restarting::power_failures();
 }
 
 #[test]
@@ -304,14 +314,15 @@ fn a_node_stops_if_a_write_or_a_sync_fails() {
 #[test]
 fn the_sum_survives_when_all_processes_are_killed() {
     check_the_disk_alone();
-    persistence::kills();
+    restarting::kills();
+    leaving::coming_back();
 }
 
 #[test]
 fn a_first_start_that_was_interrupted_can_be_completed_safely() {
     check_the_disk_alone();
-    persistence::interrupted_starts();
-    persistence::interrupted_joins();
+    first_starts::interrupted_starts();
+    first_starts::interrupted_joins();
 }
 
 #[test]
@@ -329,7 +340,7 @@ fn the_earlier_claims_still_hold() {
     hazards::amnesia();
     hazards::idle_connections();
     hazards::invalid_frames();
-    persistence::files();
-    persistence::directories();
-    persistence::leaving();
+    restarting::files();
+    restarting::directories();
+    leaving::removal();
 }

@@ -5,6 +5,9 @@ use std::net::SocketAddr;
 use raft_kernel::{Message, NodeId};
 use serde::{Deserialize, Serialize};
 
+/// Tells clusters apart. It is the incarnation of the node that has created the cluster.
+pub type ClusterId = u64;
+
 /// What a node receives on a connection.
 #[derive(Debug, Serialize, Deserialize)]
 pub enum Frame {

@@ -4,12 +4,13 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use raft_kernel::Message;
+use serde::{Deserialize, Deserializer};
 use tokio::sync::{mpsc, oneshot};
 use tokio::task::JoinSet;
 use tokio::time::{MissedTickBehavior, interval, sleep, timeout};
 
 use super::node::{Node, Reply};
-use super::protocol::{Frame, Request};
+use super::protocol::{ClusterId, Frame, Request, Response};
 use super::report::{complain, say};
 use super::system::{TcpListener, TcpStream};
 use super::{Result, wire};
@@ -27,8 +28,8 @@ const PEER_IDLE: Duration = Duration::from_secs(1000);
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(5);
 
 enum Input {
-    Message(SocketAddr, Message),
-    Request(Request, Reply),
+    Message(Option<ClusterId>, SocketAddr, Message),
+    Request(Option<ClusterId>, Request, Reply),
 }
 
 /// The event loop. It returns only if the node cannot continue.
@@ -54,8 +55,15 @@ pub async fn run(mut node: Node, listener: TcpListener) -> Result<()> {
         }
         for input in batch.drain(..) {
             match input {
-                Input::Message(sender, message) => node.step(sender, message)?,
-                Input::Request(request, reply) => node.handle(request, reply)?,
+                Input::Message(Some(cluster), sender, _) if node.is_foreign(cluster) => {
+                    complain(format!("ignoring {sender}: it belongs to another cluster"));
+                }
+                Input::Message(_, sender, message) => node.step(sender, message)?,
+                Input::Request(Some(cluster), _, reply) if node.is_foreign(cluster) => {
+                    let why = "the node that was asked belongs to another cluster";
+                    let _ = reply.send(Response::Refused(why.into()));
+                }
+                Input::Request(_, request, reply) => node.handle(request, reply)?,
             }
         }
     }
@@ -92,17 +100,30 @@ async fn serve(stream: TcpStream, inbox: mpsc::Sender<Input>) {
 async fn receive(mut stream: TcpStream, inbox: mpsc::Sender<Input>) -> Result<()> {
     let mut idle = CLIENT_IDLE;
     loop {
-        match timeout(idle, wire::read_frame(&mut stream)).await?? {
+        let Received(frame, cluster) = timeout(idle, wire::read_frame(&mut stream)).await??;
+        match frame {
             Frame::Raft(sender, message) => {
                 idle = PEER_IDLE;
-                inbox.send(Input::Message(sender, message)).await?;
+                let input = Input::Message(cluster, sender, message);
+                inbox.send(input).await?;
             }
             Frame::Client(request) => {
                 let (reply, response) = oneshot::channel();
-                inbox.send(Input::Request(request, reply)).await?;
+                inbox.send(Input::Request(cluster, request, reply)).await?;
                 let response = timeout(ANSWER_TIMEOUT, response).await??;
                 wire::write_frame(&mut stream, &response).await?;
             }
         }
     }
+}
+
+/// A frame, and the cluster of its sender. A sender that has none may leave it out.
+#[derive(Deserialize)]
+struct Received(
+    Frame,
+    #[serde(deserialize_with = "if_present")] Option<ClusterId>,
+);
+
+fn if_present<'a, D: Deserializer<'a>>(bytes: D) -> Result<Option<ClusterId>, D::Error> {
+    Option::deserialize(bytes).or(Ok(None))
 }

@@ -9,15 +9,14 @@ use raft_kernel::{NodeId, Storage};
 use super::client::{self, Outcome};
 use super::disk::Disk;
 use super::node::Node;
-use super::protocol::{Member, Request};
+use super::protocol::{ClusterId, Member, Request};
 use super::system::{self, TcpListener};
 use super::{Result, report, server};
 
-/// A failed `join` keeps its directory, because an earlier request may have taken effect.
-const JOIN_ADVICE: &str =
-    "If its id or address is taken, delete its directory. Otherwise, pass --via to `restart`.";
-const BOOTSTRAP_ADVICE: &str =
-    "If `bootstrap` crashed and the cluster has never run, delete the directory and start over.";
+const REFUSED: &str = "The cluster has refused this node, so delete its directory.";
+const TIMED_OUT: &str = "Keep this node's directory, and ask again with `restart --via`.";
+const NOT_FOUNDED: &str = "this node has never stored an entry; delete its directory";
+const NOT_ADMITTED: &str = "this node may never have been admitted; pass --via to ask again";
 
 /// The commands that run a node.
 #[derive(clap::Subcommand)]
@@ -70,8 +69,7 @@ pub async fn run(start: Start) -> Result<()> {
             let (member, listener) = listen(id, address).await?;
             // Store the incarnation before the cluster learns it.
             let disk = Disk::create(&directory, member)?;
-            let joined = join(member, via).await;
-            joined.map_err(|error| format!("{error}\n{JOIN_ADVICE}"))?;
+            join(None, member, via).await?;
             server::run(Node::new(disk)?, listener).await
         }
         Start::Restart { directory, via } => {
@@ -79,15 +77,11 @@ pub async fn run(start: Start) -> Result<()> {
             let (_, listener) = listen(disk.member.id, disk.member.address).await?;
             let was_admitted = disk.storage.last_index()? > 0;
             match via {
-                Some(via) if was_admitted => {
-                    tokio::spawn(rejoin(disk.member, via));
-                }
-                Some(via) => join(disk.member, via).await?,
+                Some(via) if was_admitted => return rejoin(disk, listener, via).await,
+                Some(via) => join(None, disk.member, via).await?,
                 None if was_admitted => {}
-                None => {
-                    let why = "this node may never have been admitted";
-                    return Err(format!("{why}\n{JOIN_ADVICE}\n{BOOTSTRAP_ADVICE}").into());
-                }
+                None if disk.member.id == 1 => return Err(NOT_FOUNDED.into()),
+                None => return Err(NOT_ADMITTED.into()),
             }
             server::run(Node::new(disk)?, listener).await
         }
@@ -110,23 +104,36 @@ async fn listen(id: NodeId, address: SocketAddr) -> Result<(Member, TcpListener)
 }
 
 /// Asks to be admitted. This request can be repeated even after an unknown outcome.
-async fn join(member: Member, via: SocketAddr) -> Result<()> {
+async fn join(cluster: Option<ClusterId>, member: Member, via: SocketAddr) -> Result<()> {
     loop {
-        match client::ask(via, Request::Join(member)).await {
-            Outcome::Done(result) => {
+        match client::try_ask(cluster, via, Request::Join(member)).await {
+            Ok(Outcome::Done(result)) => {
                 report::print(&format!("joined: {result}"));
                 return Ok(());
             }
-            Outcome::Failed(why) => return Err(format!("cannot join: {why}").into()),
-            Outcome::Unknown => eprintln!("no answer through {via}; asking again"),
+            Ok(Outcome::Failed(why)) if cluster.is_some() => {
+                return Err(format!("cannot join: {why}").into());
+            }
+            Ok(Outcome::Failed(why)) => return Err(format!("cannot join: {why}\n{REFUSED}").into()),
+            Ok(Outcome::Unknown) => eprintln!("no answer through {via}; asking again"),
+            Err(why) => return Err(format!("cannot join: {why}\n{TIMED_OUT}").into()),
         }
         tokio::time::sleep(Duration::from_secs(1)).await;
     }
 }
 
-/// Asks to be admitted while the node runs. A failure does not stop it: it may still be a member.
-async fn rejoin(member: Member, via: SocketAddr) {
-    if let Err(error) = join(member, via).await {
-        eprintln!("{error}");
-    }
+/// Runs a node that has been a member, and meanwhile asks to be admitted again.
+async fn rejoin(disk: Disk, listener: TcpListener, via: SocketAddr) -> Result<()> {
+    let member = disk.member;
+    let mut node = Node::new(disk)?;
+    // The replay tells the node which cluster it belongs to.
+    node.settle()?;
+    let cluster = node.cluster();
+    tokio::spawn(async move {
+        // A failure does not stop the node, which may still be a member.
+        if let Err(error) = join(cluster, member, via).await {
+            eprintln!("{error}");
+        }
+    });
+    server::run(node, listener).await
 }

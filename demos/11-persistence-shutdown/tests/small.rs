@@ -113,7 +113,8 @@ fn a_refused_node_is_told_how_to_try_again() {
     let join = ["join", &address, &directory, "--id", "4", "--via", via];
     let (_, refusal) = SMALL.run(&join);
     assert!(refusal.contains("belongs to node 3"), "{refusal}");
-    for text in [refusal, SMALL.run(&["restart", &directory]).1] {
+    let again = SMALL.run(&["restart", &directory, "--via", via]).1;
+    for text in [refusal, again] {
         assert!(text.contains("delete its directory"), "{text}");
     }
     fs::remove_dir_all(&directory).expect("a directory");

@@ -150,7 +150,7 @@ impl<N: Subject> Cluster<N> {
             && let Some(lost) = promises::lost(&member.storage, &after_power_failure(&disk))?
         {
             let why = format!("If the power fails after its turn, node {id} forgets {lost}.");
-            violation("11 The disk", format!("{why} {DISK_ADVICE}"));
+            violation("11a The disk", format!("{why} {DISK_ADVICE}"));
         }
         Ok(result)
     }
@@ -254,7 +254,7 @@ impl<N: Subject> Member<N> {
                     let why =
                         format!("{sends}, but would forget {promise} if the power failed now.");
                     violation(
-                        "11 The disk",
+                        "11a The disk",
                         format!("{why} Does it save before it sends? {DISK_ADVICE}"),
                     );
                 }
@@ -270,6 +270,6 @@ const DISK_ADVICE: &str = "Is everything written to the current file, and read b
 fn after_power_failure(disk: &Probe<Result<MemoryStorage>>) -> MemoryStorage {
     disk().unwrap_or_else(|error| {
         let why = format!("After a power failure, the node cannot restart: {error}");
-        violation("11 The disk", format!("{why}\n{DISK_ADVICE}"))
+        violation("11a The disk", format!("{why}\n{DISK_ADVICE}"))
     })
 }

@@ -41,7 +41,7 @@ pub fn durable(directory: &Path) -> Result<Files> {
         };
         if cfg!(unix) && !names.contains_key(&directory) {
             let why = "A power failure can lose the node's new directory. Sync its parent.";
-            violation("11 One directory, one process", why);
+            violation("11b One directory, one process", why);
         }
         let inside = names
             .iter()
@@ -155,5 +155,5 @@ fn not_atomic(action: &str) -> ! {
     let why = format!(
         "The node {action}. A power failure can then leave neither the old contents nor the new."
     );
-    violation("11 A file that is replaced", why)
+    violation("11a A file that is replaced", why)
 }

@@ -50,11 +50,15 @@ pub fn with_full_queues<T>(action: impl FnOnce() -> T) -> T {
     result
 }
 
-/// Takes the values of type `T` that this thread has passed to `try_send`.
+/// Takes the values of type `T` that this thread has passed to `try_send`, alone or, as from sitting
+/// 11c on, with a cluster id.
 pub fn take_sent<T: 'static>() -> impl Iterator<Item = T> {
     SENT.take()
         .into_iter()
-        .filter_map(|it| Some(*it.downcast().ok()?))
+        .filter_map(|it| match it.downcast() {
+            Ok(alone) => Some(*alone),
+            Err(it) => Some(it.downcast::<(T, Option<u64>)>().ok()?.0),
+        })
 }
 
 /// Tokio's timers.

@@ -1,0 +1,31 @@
+//! A replicated sum, with one process for each node.
+
+pub mod cli;
+pub mod client;
+pub mod contents;
+pub mod directory;
+pub mod disk;
+pub mod membership;
+pub mod node;
+pub mod peers;
+pub mod protocol;
+pub mod record;
+pub mod report;
+pub mod server;
+pub mod start;
+pub mod state;
+pub mod wire;
+
+use std::process::ExitCode;
+
+/// A result. Most errors are only ever printed, so their type does not matter.
+pub type Result<T, E = Box<dyn std::error::Error + Send + Sync>> = std::result::Result<T, E>;
+
+/// Runs the command that the arguments name.
+#[tokio::main]
+pub async fn main() -> ExitCode {
+    cli::run().await.unwrap_or_else(|error| {
+        eprintln!("error: {error}");
+        ExitCode::FAILURE
+    })
+}
