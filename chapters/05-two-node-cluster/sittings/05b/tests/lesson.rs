@@ -70,14 +70,19 @@ fn election() {
         let found = role_and_term(&mut cluster, 3)?;
         ensure!(
             found == (Role::Leader, 2),
-            "Node 3 has timed out, and should lead term 2. Its role and term are {found:?}."
+            "After `time_out(3)`, node 3 should lead term 2. Its role and term are {found:?}."
         );
         Ok(())
     });
 }
 
 #[test]
-fn the_node_that_times_out_is_elected() {
+fn a_box_shows_an_entry_and_whether_it_is_committed() {
+    drawing();
+}
+
+#[test]
+fn a_candidate_that_times_out_first_is_elected() {
     election();
 }
 
@@ -113,7 +118,6 @@ fn only_the_nodes_in_the_group_talk_and_other_messages_are_lost() {
 
 #[test]
 fn a_command_is_committed_when_a_heartbeat_finds_a_follower_without_it() {
-    drawing();
     election();
     claim("05b A follower is cut off", || {
         let mut cluster = Cluster::led_by_node_1()?;
