@@ -13,7 +13,7 @@ use super::disk::Disk;
 use super::membership::{self, Decision};
 use super::peers::Peers;
 use super::protocol::{ClusterId, Frame, Member, Request, Response};
-use super::report::say;
+use super::report::{complain, say};
 use super::state::State;
 use super::{Result, wire};
 
@@ -100,7 +100,7 @@ impl Node {
         self.senders.insert(message.from, sender);
         match self.raft.step(message) {
             Err(error) if error.is_fatal() => return Err(error.into()),
-            Err(error) => eprintln!("ignored a message: {error}"),
+            Err(error) => complain(format!("ignored a message: {error}")),
             Ok(()) => {}
         }
         Ok(())

@@ -14,6 +14,7 @@ use super::system::{self, TcpListener};
 use super::{Result, report, server};
 
 const REFUSED: &str = "The cluster has refused this node, so delete its directory.";
+const CHECK_VIA: &str = "Check --via. Only if that is this node's cluster, delete its directory.";
 const TIMED_OUT: &str = "Keep this node's directory, and ask again with `restart --via`.";
 const NOT_FOUNDED: &str = "this node has never stored an entry; delete its directory";
 const NOT_ADMITTED: &str = "this node may never have been admitted; pass --via to ask again";
@@ -69,7 +70,7 @@ pub async fn run(start: Start) -> Result<()> {
             let (member, listener) = listen(id, address).await?;
             // Store the incarnation before the cluster learns it.
             let disk = Disk::create(&directory, member)?;
-            join(None, member, via).await?;
+            join(None, member, via, REFUSED).await?;
             server::run(Node::new(disk)?, listener).await
         }
         Start::Restart { directory, via } => {
@@ -78,7 +79,7 @@ pub async fn run(start: Start) -> Result<()> {
             let was_admitted = disk.storage.last_index()? > 0;
             match via {
                 Some(via) if was_admitted => return rejoin(disk, listener, via).await,
-                Some(via) => join(None, disk.member, via).await?,
+                Some(via) => join(None, disk.member, via, CHECK_VIA).await?,
                 None if was_admitted => {}
                 None if disk.member.id == 1 => return Err(NOT_FOUNDED.into()),
                 None => return Err(NOT_ADMITTED.into()),
@@ -104,17 +105,19 @@ async fn listen(id: NodeId, address: SocketAddr) -> Result<(Member, TcpListener)
 }
 
 /// Asks to be admitted. This request can be repeated even after an unknown outcome.
-async fn join(cluster: Option<ClusterId>, member: Member, via: SocketAddr) -> Result<()> {
+async fn join(
+    cluster: Option<ClusterId>,
+    member: Member,
+    via: SocketAddr,
+    advice: &str,
+) -> Result<()> {
     loop {
         match client::try_ask(cluster, via, Request::Join(member)).await {
             Ok(Outcome::Done(result)) => {
                 report::print(&format!("joined: {result}"));
                 return Ok(());
             }
-            Ok(Outcome::Failed(why)) if cluster.is_some() => {
-                return Err(format!("cannot join: {why}").into());
-            }
-            Ok(Outcome::Failed(why)) => return Err(format!("cannot join: {why}\n{REFUSED}").into()),
+            Ok(Outcome::Failed(why)) => return Err(format!("cannot join: {why}\n{advice}").into()),
             Ok(Outcome::Unknown) => eprintln!("no answer through {via}; asking again"),
             Err(why) => return Err(format!("cannot join: {why}\n{TIMED_OUT}").into()),
         }
@@ -131,8 +134,8 @@ async fn rejoin(disk: Disk, listener: TcpListener, via: SocketAddr) -> Result<()
     let cluster = node.cluster();
     tokio::spawn(async move {
         // A failure does not stop the node, which may still be a member.
-        if let Err(error) = join(cluster, member, via).await {
-            eprintln!("{error}");
+        if let Err(error) = join(cluster, member, via, "Keep its directory.").await {
+            eprintln!("{error}\nThe node keeps running. Stop it before you try again.");
         }
     });
     server::run(node, listener).await

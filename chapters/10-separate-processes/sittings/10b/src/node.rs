@@ -12,7 +12,7 @@ use tokio::sync::oneshot;
 use super::Result;
 use super::peers::Peers;
 use super::protocol::{Frame, Request, Response};
-use super::report::say;
+use super::report::{complain, say};
 use super::state::State;
 
 /// The number of applied entries between two snapshots.
@@ -79,7 +79,7 @@ impl Node {
     pub fn step(&mut self, message: Message) -> Result<()> {
         match self.raft.step(message) {
             Err(error) if error.is_fatal() => return Err(error.into()),
-            Err(error) => eprintln!("ignored a message: {error}"),
+            Err(error) => complain(format!("ignored a message: {error}")),
             Ok(()) => {}
         }
         Ok(())
