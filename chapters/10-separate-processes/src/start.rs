@@ -75,7 +75,7 @@ async fn join(member: Member, via: SocketAddr) -> Result<()> {
                 return Ok(());
             }
             Outcome::Failed(why) => return Err(format!("cannot join: {why}").into()),
-            Outcome::Unknown => eprintln!("no answer through {via}; asking again"),
+            Outcome::Unknown => report::print(&format!("no answer through {via}; retrying")),
         }
         tokio::time::sleep(Duration::from_secs(1)).await;
     }

@@ -15,6 +15,7 @@ use super::{Result, report, server};
 
 const REFUSED: &str = "The cluster has refused this node, so delete its directory.";
 const CHECK_VIA: &str = "Check --via. Only if that is this node's cluster, delete its directory.";
+const KEEP: &str = "Keep this node's directory: it has been a member.";
 const TIMED_OUT: &str = "Keep this node's directory, and ask again with `restart --via`.";
 const NOT_FOUNDED: &str = "this node has never stored an entry; delete its directory";
 const NOT_ADMITTED: &str = "this node may never have been admitted; pass --via to ask again";
@@ -120,7 +121,7 @@ async fn join(
                 return Ok(());
             }
             Ok(Outcome::Failed(why)) => return Err(format!("cannot join: {why}\n{advice}").into()),
-            Ok(Outcome::Unknown) => eprintln!("no answer through {via}; asking again"),
+            Ok(Outcome::Unknown) => report::print(&format!("no answer through {via}; retrying")),
             Err(why) => return Err(format!("cannot join: {why}\n{TIMED_OUT}").into()),
         }
         tokio::time::sleep(Duration::from_secs(1)).await;
@@ -136,7 +137,7 @@ async fn rejoin(disk: Disk, listener: TcpListener, via: SocketAddr) -> Result<()
     let cluster = node.cluster();
     tokio::spawn(async move {
         // A failure does not stop the node, which may still be a member.
-        if let Err(error) = join(cluster, member, via, "Keep its directory.").await {
+        if let Err(error) = join(cluster, member, via, KEEP).await {
             eprintln!("{error}\nThe node keeps running. Stop it before you try again.");
         }
     });

@@ -58,6 +58,7 @@ export async function check(windows, address, path, { width, themes, brief = fal
         const page = await windows.page(opened);
         const faults = listen(page, new URL(address).origin);
         await page.goto(address + path, { waitUntil: 'load' });
+        await page.locator('details.answer').evaluateAll((all) => all.forEach((it) => { it.open = true; }));
         await drawAll(page);
         await page.evaluate(settled);
         const bytes = await page.evaluate(bytesLoaded);

@@ -22,8 +22,8 @@ export async function check(browser, address, path, found) {
         if (await page.locator('.live-without:not(:visible)').count() > 0) {
             tell('a live cluster is not replaced by its text');
         }
-        // Diagrams of runs that the reader can continue start out collapsed.
-        for (const summary of await page.locator('.live + details > summary').all()) {
+        // Answers, and diagrams of runs that the reader can continue, start out collapsed.
+        for (const summary of await page.locator(':is(details.answer, .live + details) > summary').all()) {
             await summary.click();
         }
         for (const figure of await page.locator('figure.stepper').all()) {

@@ -15,6 +15,7 @@ use super::{Result, report, server};
 
 const REFUSED: &str = "The cluster has refused this node, so delete its directory.";
 const CHECK_VIA: &str = "Check --via. Only if that is this node's cluster, delete its directory.";
+const KEEP: &str = "Keep this node's directory: it has been a member.";
 const TIMED_OUT: &str = "Keep this node's directory, and ask again with `restart --via`.";
 const NOT_FOUNDED: &str = "this node has never stored an entry; delete its directory";
 const NOT_ADMITTED: &str = "this node may never have been admitted; pass --via to ask again";
@@ -78,6 +79,7 @@ pub async fn run(start: Start) -> Result<()> {
             let (_, listener) = listen(disk.member.id, disk.member.address).await?;
             let was_admitted = disk.storage.last_index()? > 0;
             match via {
+                Some(via) if was_admitted => join(disk.member, via, KEEP).await?,
                 Some(via) => join(disk.member, via, CHECK_VIA).await?,
                 None if was_admitted => {}
                 None if disk.member.id == 1 => return Err(NOT_FOUNDED.into()),
@@ -114,7 +116,7 @@ async fn join(member: Member, via: SocketAddr, advice: &str) -> Result<()> {
                 return Ok(());
             }
             Ok(Outcome::Failed(why)) => return Err(format!("cannot join: {why}\n{advice}").into()),
-            Ok(Outcome::Unknown) => eprintln!("no answer through {via}; asking again"),
+            Ok(Outcome::Unknown) => report::print(&format!("no answer through {via}; retrying")),
             Err(why) => return Err(format!("cannot join: {why}\n{TIMED_OUT}").into()),
         }
         tokio::time::sleep(Duration::from_secs(1)).await;
