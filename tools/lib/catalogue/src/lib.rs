@@ -391,10 +391,16 @@ mod tests {
             .into_iter()
             .filter(|it| it.chapter == 11);
         let names: Vec<_> = own.map(|page| page.name).collect();
-        assert_eq!(names, ["11-persistence-shutdown.md", "11-membership.md"]);
+        let expected = [
+            "11-persistence-shutdown.md",
+            "11-restart.md",
+            "11-first-start.md",
+            "11-membership.md",
+        ];
+        assert_eq!(names, expected);
         let chapters = read(&root).unwrap();
         assert_eq!(chapters[9].title, "10 · Separate processes");
-        for (id, name) in ["11.2", "11.4"].into_iter().zip(names) {
+        for (id, name) in [("11.2", expected[0]), ("11.4", expected[3])] {
             assert!(
                 choose(&chapters, id).unwrap()[0].page.ends_with(name),
                 "{id}"
