@@ -2,6 +2,8 @@
 
 pub mod show;
 pub mod state;
+#[cfg(test)]
+mod stories;
 
 use raft_kernel::{Config, MemoryStorage, Payload, RawNode, Role};
 use state::State;

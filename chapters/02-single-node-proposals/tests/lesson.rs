@@ -1,6 +1,6 @@
 //! The claims of chapter 02. `cargo exercise test 02` checks them on your own crate.
 
-// The program is compiled against wrappers that watch it; see `tools/test/lesson`.
+// These checks compile the program against wrappers that watch it, from `tools/test/lesson`.
 extern crate lesson as raft_kernel;
 
 #[allow(dead_code, unreachable_pub)]
@@ -64,17 +64,5 @@ fn a_command_that_cannot_be_applied_stops_the_node() {
 fn only_a_leader_accepts_proposals() {
     claim("02 Propose", || {
         PROGRAM.prints(&[], &["no leader", "[10, 20, 30]"])
-    });
-}
-
-#[test]
-fn a_command_is_not_done_just_because_it_was_proposed() {
-    claim("02 Make it fail", || {
-        let output = PROGRAM.output(&[])?;
-        ensure!(
-            !output.contains("40 is done"),
-            "The program says that 40 is done, although it never applies 40. Undo the experiment."
-        );
-        Ok(())
     });
 }

@@ -3,6 +3,8 @@
 pub mod draw;
 pub mod show;
 pub mod state;
+#[cfg(test)]
+mod stories;
 
 use raft_kernel::{Config, MemoryStorage, Payload, RawNode, Role};
 use state::State;

@@ -4,6 +4,8 @@ pub mod draw;
 pub mod node;
 pub mod show;
 pub mod state;
+#[cfg(test)]
+mod stories;
 
 use node::Node;
 use raft_kernel::Role;

@@ -1,17 +1,19 @@
 //! The claims of chapter 05. `cargo exercise test 05` checks them on your own crate.
 
-// The program is compiled against wrappers that watch it; see `tools/test/lesson`.
+// These checks compile the program against wrappers that watch it, from `tools/test/lesson`.
 extern crate lesson as raft_kernel;
 
 #[allow(dead_code, unreachable_pub)]
 #[path = "../src/main.rs"]
 mod program;
 
-#[path = "../../../tools/test/lesson/shared/channel_node.rs"]
+// A call such as `replication::…` leads to one of these files, which has its assertions.
+#[path = "checks/channel_node.rs"]
 mod channel_node;
+#[path = "checks/replication.rs"]
+mod replication;
 
 use channel_node::{Tested, prints_numbers};
-use lesson::claims::replication;
 use lesson::processes::Program;
 use lesson::{Result, claim};
 use program::node::Node;

@@ -1,17 +1,21 @@
 //! The claims of chapter 06. `cargo exercise test 06` checks them on your own crate.
 
-// The program is compiled against wrappers that watch it; see `tools/test/lesson`.
+// These checks compile the program against wrappers that watch it, from `tools/test/lesson`.
 extern crate lesson as raft_kernel;
 
 #[allow(dead_code, unreachable_pub, clippy::unnecessary_wraps)]
 #[path = "../src/main.rs"]
 mod program;
 
-#[path = "../../../tools/test/lesson/shared/channel_node.rs"]
+// A call such as `replication::…` leads to one of these files, which has its assertions.
+#[path = "../../05-two-node-cluster/tests/checks/channel_node.rs"]
 mod channel_node;
+#[path = "../../05-two-node-cluster/tests/checks/replication.rs"]
+mod replication;
+#[path = "checks/snapshots.rs"]
+mod snapshots;
 
 use channel_node::{Tested, prints_numbers};
-use lesson::claims::{replication, snapshots};
 use lesson::processes::Program;
 use lesson::{Result, claim};
 use program::node::Node;

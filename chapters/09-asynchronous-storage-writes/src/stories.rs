@@ -1,8 +1,31 @@
-//! Stories of three nodes. Watch one with `cargo test -q --bins NAME -- --nocapture`.
+//! Stories: tests that print what happens.
+//! Watch one with `cargo test -q --bins NAME -- --nocapture`.
 
-use super::Result;
 use super::cluster::Cluster;
 use super::script::ALL;
+use super::{Result, draw};
+
+#[test]
+fn a_lost_message() -> Result<()> {
+    let mut cluster = Cluster::new(2)?;
+    cluster.bootstrap()?;
+    cluster.node(1)?.add_voter(2)?;
+    cluster.deliver_all()?;
+
+    println!("Propose 10, and lose the message.");
+    cluster.node(1)?.propose(&10_u64.to_le_bytes())?;
+    cluster.next_message()?;
+    cluster.deliver_all()?;
+    let log = draw::log(cluster.node(1)?.raft().storage())?;
+    assert_eq!(log, "[2 t2 -] [4 t2 10]?");
+
+    println!("A tick passes.");
+    cluster.node(1)?.tick()?;
+    cluster.deliver_all()?;
+    let log = draw::log(cluster.node(2)?.raft().storage())?;
+    assert_eq!(log, "[2 t2 -] [4 t2 10]");
+    Ok(())
+}
 
 #[test]
 fn an_election() -> Result<()> {

@@ -1,21 +1,29 @@
 //! The claims of chapter 09. `cargo exercise test 09` checks them on your own crate.
 
-// The program is compiled against wrappers that watch it; see `tools/test/lesson`.
+// These checks compile the program against wrappers that watch it, from `tools/test/lesson`.
 extern crate lesson as raft_kernel;
 
 #[allow(dead_code, unreachable_pub)]
 #[path = "../src/main.rs"]
 mod program;
 
-#[path = "../../../tools/test/lesson/shared/channel_node.rs"]
+// A call such as `replication::…` leads to one of these files, which has its assertions.
+#[path = "../../05-two-node-cluster/tests/checks/channel_node.rs"]
 mod channel_node;
-#[path = "../../../tools/test/lesson/shared/simulated.rs"]
+#[path = "../../05-two-node-cluster/tests/checks/replication.rs"]
+mod replication;
+#[path = "../../08-running-cluster/tests/checks/restarts.rs"]
+mod restarts;
+#[path = "../../08-running-cluster/tests/checks/simulated.rs"]
 mod simulated;
-#[path = "../../../tools/test/lesson/shared/sum.rs"]
+#[path = "../../08-running-cluster/tests/checks/simulation.rs"]
+mod simulation;
+#[path = "../../06-two-node-snapshot/tests/checks/snapshots.rs"]
+mod snapshots;
+#[path = "../../07-detour-change-state-machine/tests/checks/sum.rs"]
 mod sum;
 
 use channel_node::{Tested, prints_numbers};
-use lesson::claims::{replication, simulation};
 use lesson::processes::Program;
 use lesson::{Cluster, Result, Storage, Subject, claim, ensure, violation};
 use program::node::{Node, persist};

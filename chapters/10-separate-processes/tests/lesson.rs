@@ -1,6 +1,6 @@
 //! The claims of chapter 10. `cargo exercise test 10` checks them on your own crate.
 
-// The program is compiled against wrappers that watch it; see `tools/test/lesson`.
+// These checks compile the program against wrappers that watch it, from `tools/test/lesson`.
 extern crate lesson as raft_kernel;
 extern crate lesson_tokio as tokio;
 
@@ -8,23 +8,27 @@ extern crate lesson_tokio as tokio;
 #[path = "../src/main.rs"]
 mod program;
 
-#[path = "../../../tools/test/lesson/shared/clients.rs"]
+// A call such as `replication::…` leads to one of these files, which has its assertions.
+#[path = "checks/clients.rs"]
 mod clients;
-#[path = "../../../tools/test/lesson/shared/hazards.rs"]
+#[path = "checks/hazards.rs"]
 mod hazards;
-#[path = "../../../tools/test/lesson/shared/in_memory.rs"]
+#[path = "checks/in_memory.rs"]
 mod in_memory;
-#[path = "../../../tools/test/lesson/shared/joining.rs"]
+#[path = "checks/joining.rs"]
 mod joining;
-#[path = "../../../tools/test/lesson/shared/network_node.rs"]
+#[path = "checks/network_node.rs"]
 mod network_node;
-#[path = "../../../tools/test/lesson/shared/transport.rs"]
+#[path = "../../05-two-node-cluster/tests/checks/replication.rs"]
+mod replication;
+#[path = "../../06-two-node-snapshot/tests/checks/snapshots.rs"]
+mod snapshots;
+#[path = "checks/transport.rs"]
 mod transport;
 
 use hazards::member;
 use in_memory::Home;
 use lesson::claim;
-use lesson::claims::{replication, snapshots};
 use lesson::processes::Program;
 use network_node::{Tested, prerequisites};
 

@@ -12,9 +12,12 @@ use program::*;
 #[path = "../src/routes.rs"]
 mod routes;
 
-#[path = "../../../tools/test/lesson/shared/minority.rs"]
+// A call such as `service::…` leads to one of these files, which has its assertions.
+#[path = "../../11-persistence-shutdown/tests/checks/data.rs"]
+mod data;
+#[path = "checks/minority.rs"]
 mod minority;
-#[path = "../../../tools/test/lesson/shared/service.rs"]
+#[path = "checks/service.rs"]
 mod service;
 
 use harness::poll::blocking::{eventually, until};

@@ -16,11 +16,14 @@ mod kv;
 #[path = "../src/watches.rs"]
 mod watches;
 
-#[path = "../../../tools/test/lesson/shared/minority.rs"]
+// A call such as `service::…` leads to one of these files, which has its assertions.
+#[path = "../../11-persistence-shutdown/tests/checks/data.rs"]
+mod data;
+#[path = "../../13-replicated-calculator/tests/checks/minority.rs"]
 mod minority;
-#[path = "../../../tools/test/lesson/shared/store.rs"]
+#[path = "../../14-key-value-store/tests/checks/store.rs"]
 mod rules;
-#[path = "../../../tools/test/lesson/shared/service.rs"]
+#[path = "../../13-replicated-calculator/tests/checks/service.rs"]
 mod service;
 
 use std::time::Duration;

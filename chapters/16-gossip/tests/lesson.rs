@@ -7,7 +7,10 @@ mod program;
 #[allow(unused_imports, clippy::wildcard_imports)]
 use program::*;
 
-#[path = "../../../tools/test/lesson/shared/service.rs"]
+// A call such as `service::…` leads to one of these files, which has its assertions.
+#[path = "../../11-persistence-shutdown/tests/checks/data.rs"]
+mod data;
+#[path = "../../13-replicated-calculator/tests/checks/service.rs"]
 mod service;
 
 use std::collections::BTreeSet;

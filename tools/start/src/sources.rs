@@ -7,14 +7,10 @@ use std::path::Path;
 
 use crate::chapter::SITTINGS_FOLDER;
 
-/// What a chapter's folder has besides the reader's program.
-const NOT_TYPED: [&str; 5] = [
-    SITTINGS_FOLDER,
-    "Cargo.lock",
-    "README.md",
-    "lesson.rs",
-    "target",
-];
+/// Where a chapter's folder has the reader's program. A node that runs there adds its data.
+const PROGRAM: [&str; 5] = ["build.rs", "examples", "proto", "src", "tests"];
+/// The tests that the reader does not type.
+const NOT_TYPED: [&str; 3] = ["tests/checks", "tests/lesson.rs", "tests/story.rs"];
 
 /// The reader's manifests, as `NN.toml`. A chapter's own manifest also builds its demo.
 pub const MANIFESTS: &str = "tools/start/manifests";
@@ -49,7 +45,10 @@ impl Sources {
         for entry in fs::read_dir(folder)? {
             let entry = entry?;
             let name = entry.file_name().to_string_lossy().into_owned();
-            if name.starts_with('.') || NOT_TYPED.contains(&name.as_str()) {
+            if name.starts_with('.')
+                || (prefix.is_empty() && !PROGRAM.contains(&name.as_str()))
+                || NOT_TYPED.contains(&format!("{prefix}{name}").as_str())
+            {
                 continue;
             }
             let path = entry.path();

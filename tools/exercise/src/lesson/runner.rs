@@ -3,7 +3,7 @@
 //! The scratch copy has the sources twice. `src` is unchanged, so it shows whether the crate
 //! compiles by itself. The tests include an adapted version.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File};
 use std::path::{MAIN_SEPARATOR, Path, PathBuf};
 use std::time::{Duration, Instant};
@@ -23,8 +23,8 @@ use crate::process::Patience;
 use crate::{bench, text};
 
 const LESSON: &str = "tests/lesson.rs";
-/// Test code that several chapters include.
-const SHARED: &str = "tools/test/lesson/shared";
+/// The folder with the modules of a chapter's checks, which later chapters include too.
+const CHECKS: &str = "checks";
 /// The folder with the adapted sources.
 pub(super) const ADAPTED: &str = "adapted-src";
 /// Later errors of the compiler often follow from the first ones.
@@ -50,6 +50,7 @@ pub(super) const STORIES: Suite = Suite {
     target: "stories",
     says: "the stories in src/stories.rs pass",
 };
+const LOST_LEADER: &str = "a_lost_leader";
 const CLUSTER: Suite = Suite {
     file: simulation::CLUSTER,
     target: "cluster",
@@ -179,13 +180,21 @@ impl<'a> Runner<'a> {
             }
             files.insert(Path::new(ADAPTED).join(inside), code.into());
         }
-        if lesson.contains(SHARED) {
-            copy::gather(self.root, Path::new(SHARED), &mut files)?;
+        let mut adapted = lesson.replace("\"../src/", &format!("\"../{ADAPTED}/"));
+        let paths = lesson.split("#[path = \"").skip(1);
+        let folders = paths.filter_map(|it| Some(it.split('"').next()?.rsplit_once('/')?.0));
+        for folder in BTreeSet::from_iter(folders.filter(|it| it.ends_with(CHECKS))) {
+            let mut checks = Files::new();
+            let original = self.book.folder.join("tests").join(folder);
+            copy::gather(&original, Path::new(""), &mut checks)?;
+            // Chapters may use the same file names, so each folder gets a copy of its own.
+            let copy = folder.replace("../", "");
+            adapted = adapted.replace(&format!("\"{folder}/"), &format!("\"{copy}/"));
+            for (name, code) in checks {
+                files.insert(Path::new("tests").join(&copy).join(name), code);
+            }
         }
-        let lesson = lesson.replace("\"../src/", &format!("\"../{ADAPTED}/"));
-        let depth = self.book.folder.components().count() - self.root.components().count();
-        let to_root = format!("\"{}", "../".repeat(depth + 1));
-        files.insert(LESSON.into(), lesson.replace(&to_root, "\"../").into());
+        files.insert(LESSON.into(), adapted.into());
         Ok(files)
     }
 
@@ -255,6 +264,10 @@ impl<'a> Runner<'a> {
                 Some(suite) if test == UNIT_TESTS.file && !simulates(suite)? => {
                     Outcome::Died(format!("your {} has no tests", simulation::FOLDER))
                 }
+                // Sitting 05a has a story too, which must not pass for those of three nodes.
+                Some(suite) if test == STORIES.file && !has_test(suite, LOST_LEADER)? => {
+                    Outcome::Died(format!("{test} has no story `{LOST_LEADER}`"))
+                }
                 Some(suite) => run(suite, &[])?,
                 None if [STORAGE.file, STORIES.file].contains(&test) => {
                     Outcome::Died(format!("{test} is missing"))
@@ -293,6 +306,10 @@ impl<'a> Runner<'a> {
 fn simulates(program: &Path) -> Result<bool, Failure> {
     let names = claims::tests(program)?;
     Ok(names.iter().any(|it| it.starts_with(simulation::PREFIX)))
+}
+
+fn has_test(program: &Path, name: &str) -> Result<bool, Failure> {
+    Ok(claims::tests(program)?.iter().any(|it| it.ends_with(name)))
 }
 
 fn errors(compiled: &Compiled) -> String {

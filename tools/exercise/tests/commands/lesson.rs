@@ -12,7 +12,7 @@ fn main() {}
 const LESSON: &str = r#"
 #[path = "../src/main.rs"]
 mod program;
-#[path = "../../../tools/test/lesson/shared/ten.rs"]
+#[path = "../../00-earlier/tests/checks/ten.rs"]
 mod ten;
 
 #[test]
@@ -34,7 +34,7 @@ fn with_chapter(number: &str) -> Tiny {
     write("Cargo.toml", "[[bin]]\nname = 'ours'\npath = 'src/main.rs'");
     write("src/main.rs", PROGRAM);
     write("tests/lesson.rs", LESSON);
-    tiny.write("tools/test/lesson/shared/ten.rs", SHARED);
+    tiny.write("chapters/00-earlier/tests/checks/ten.rs", SHARED);
     tiny.write(&format!("tools/start/manifests/{number}.toml"), MANIFEST);
     tiny
 }
@@ -104,7 +104,7 @@ fn sitting_05b_needs_the_stories_of_the_reader_and_chapter_05_does_not() {
     let tiny = with_chapter("05");
     for name in ["Cargo.toml", "src/main.rs", "tests/lesson.rs"] {
         let text = tiny.read(&format!("chapters/05-tiny/{name}"));
-        let text = text.replace("../../../", "../../../../../");
+        let text = text.replace("../../", "../../../../");
         tiny.write(&format!("chapters/05-tiny/sittings/05b/{name}"), &text);
     }
     tiny.write("mine/small/src/main.rs", PROGRAM);
@@ -113,9 +113,10 @@ fn sitting_05b_needs_the_stories_of_the_reader_and_chapter_05_does_not() {
     let main = format!("#[cfg(test)] mod stories;\n{PROGRAM}");
     tiny.write("mine/small/src/main.rs", &main);
     for (stories, code, said) in [
-        ("", 1, "no test ran"),
-        ("#[test] fn a() { panic!(\"deposed\") }", 1, "deposed"),
-        ("#[test] fn a() {}", 0, "holds the stories in"),
+        ("#[test] fn a_lost_message() {}", 1, "has no story"),
+        ("#[test] #[ignore] fn a_lost_leader() {}", 1, "no test ran"),
+        ("#[test] fn a_lost_leader() { panic!(\"gone\") }", 1, "gone"),
+        ("#[test] fn a_lost_leader() {}", 0, "holds the stories in"),
     ] {
         tiny.write("mine/small/src/stories.rs", stories);
         expect(&tiny, "test 05b", code, &[said]);

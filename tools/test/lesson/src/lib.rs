@@ -11,18 +11,15 @@
 //!
 //! [`Cluster`] plays the network, and checks every message against what its sender has stored.
 //! Where the program has a simulation of its own, the engine records it and gives it bugs to find.
-//! [`claims`] has the claims that later chapters must keep. Those that need the program's own types
-//! are in the folder `shared`, which the tests include. The folder `our-copy` has tests that a
-//! reader's crate need not pass.
+//! The claims themselves are in `tests/checks` of the chapter that introduces them.
 #![allow(clippy::missing_panics_doc, reason = "a panic is how a test fails")]
 
-pub mod claims;
 mod cluster;
 mod engine;
 mod failure;
 pub mod processes;
 mod promises;
-mod recording;
+pub mod recording;
 mod storage;
 pub mod watch;
 

@@ -7,7 +7,7 @@ use raft_kernel::{Bytes, Error, Message, MessageBody, NodeId, Payload, Ready, Ro
 
 /// Something that happens to an engine.
 #[derive(Clone, Debug, PartialEq)]
-pub(crate) enum Event {
+pub enum Event {
     /// It is created, for the first time or after a crash.
     Starts,
     /// It founds a cluster.
@@ -28,7 +28,7 @@ pub(crate) enum Event {
 
 /// A bug in the engine.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub(crate) enum Bug {
+pub enum Bug {
     /// For a few rounds, this node changes its stored vote. No trace is left at the end.
     ChangesVote(NodeId),
     /// This node ignores all messages.
@@ -40,7 +40,7 @@ pub(crate) enum Bug {
 }
 
 /// The events of all nodes, oldest first.
-pub(crate) type History = Vec<(NodeId, Event)>;
+pub type History = Vec<(NodeId, Event)>;
 
 pub(crate) const BROKEN: Error = Error::Invariant("the test has broken this engine");
 /// The number of writes in which [`Bug::ChangesVote`] shows.
@@ -58,7 +58,7 @@ struct Recording {
 static CURRENT: Mutex<Weak<Mutex<Recording>>> = Mutex::new(Weak::new());
 
 /// Runs `program`, and records the engines that it creates.
-pub(crate) fn record<T>(bug: Option<Bug>, program: impl FnOnce() -> T) -> (T, History) {
+pub fn record<T>(bug: Option<Bug>, program: impl FnOnce() -> T) -> (T, History) {
     static ONE_AT_A_TIME: Mutex<()> = Mutex::new(());
     let _guard = lock(&ONE_AT_A_TIME);
     let recording = Arc::new(Mutex::new(Recording {

@@ -12,7 +12,7 @@ thread_local! {
     /// The status of the engine that has most recently run out of work.
     pub(crate) static STATUS: RefCell<Option<Status>> = RefCell::default();
     /// Makes the engine return a fatal error, which no message can cause.
-    pub(crate) static NEXT_STEP_FAILS: Cell<bool> = Cell::default();
+    pub static NEXT_STEP_FAILS: Cell<bool> = Cell::default();
     pub(crate) static MAX_MESSAGE_BYTES: Cell<u64> = Cell::default();
     pub(crate) static OBSERVER: RefCell<Option<Box<dyn Fn()>>> = RefCell::default();
 }

@@ -33,6 +33,9 @@ fn every_section_that_a_failure_names_is_in_the_book() {
     ]
     .concat()
     {
+        if file.extension().is_none_or(|it| it != "rs") {
+            continue;
+        }
         let text = fs::read_to_string(file).unwrap();
         for function in ["claim", "violation"] {
             for call in text.split(&format!("{function}(")).skip(1) {

@@ -6,6 +6,8 @@ pub mod node;
 pub mod peers;
 pub mod show;
 pub mod state;
+#[cfg(test)]
+mod stories;
 
 use cluster::Cluster;
 

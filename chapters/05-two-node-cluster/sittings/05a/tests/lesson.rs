@@ -1,6 +1,6 @@
 //! The claims of sitting 05a. `cargo exercise test 05a` checks them on your own crate.
 
-// The program is compiled against wrappers that watch it; see `tools/test/lesson`.
+// These checks compile the program against wrappers that watch it, from `tools/test/lesson`.
 extern crate lesson as raft_kernel;
 
 #[allow(dead_code, unreachable_pub)]
@@ -8,11 +8,13 @@ extern crate lesson as raft_kernel;
 mod program;
 
 #[allow(dead_code, reason = "forwarding is turned off in the next sitting")]
-#[path = "../../../../../tools/test/lesson/shared/channel_node.rs"]
+// A call such as `replication::…` leads to one of these files, which has its assertions.
+#[path = "../../../tests/checks/channel_node.rs"]
 mod channel_node;
+#[path = "../../../tests/checks/replication.rs"]
+mod replication;
 
 use channel_node::{Tested, prints_numbers};
-use lesson::claims::replication;
 use lesson::processes::Program;
 use lesson::{Result, claim};
 use program::node::Node;

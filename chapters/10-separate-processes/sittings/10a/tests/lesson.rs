@@ -1,6 +1,6 @@
 //! The claims of sitting 10a. `cargo exercise test 10a` checks them on your own crate.
 
-// The program is compiled against wrappers that watch it; see `tools/test/lesson`.
+// These checks compile the program against wrappers that watch it, from `tools/test/lesson`.
 extern crate lesson as raft_kernel;
 extern crate lesson_tokio as tokio;
 
@@ -8,12 +8,16 @@ extern crate lesson_tokio as tokio;
 #[path = "../src/main.rs"]
 mod program;
 
-#[path = "../../../../../tools/test/lesson/shared/fixed_node.rs"]
+// A call such as `replication::…` leads to one of these files, which has its assertions.
+#[path = "../../../tests/checks/fixed_node.rs"]
 mod network_node;
-#[path = "../../../../../tools/test/lesson/shared/transport.rs"]
+#[path = "../../../../05-two-node-cluster/tests/checks/replication.rs"]
+mod replication;
+#[path = "../../../../06-two-node-snapshot/tests/checks/snapshots.rs"]
+mod snapshots;
+#[path = "../../../tests/checks/transport.rs"]
 mod transport;
 
-use lesson::claims::{replication, snapshots};
 use lesson::processes::{Program, until};
 use lesson::{Message, Result, claim, ensure};
 use network_node::{Tested, prerequisites};

@@ -1,6 +1,6 @@
 //! The claims of sitting 11a. `cargo exercise test 11a` checks them on your own crate.
 
-// The program is compiled against wrappers that watch it; see `tools/test/lesson`.
+// These checks compile the program against wrappers that watch it, from `tools/test/lesson`.
 extern crate lesson as raft_kernel;
 extern crate lesson_std as std;
 extern crate lesson_tokio as tokio;
@@ -9,22 +9,26 @@ extern crate lesson_tokio as tokio;
 #[path = "../src/main.rs"]
 mod program;
 
-#[path = "../../../../../tools/test/lesson/shared/clients.rs"]
+// A call such as `replication::…` leads to one of these files, which has its assertions.
+#[path = "../../../../10-separate-processes/tests/checks/clients.rs"]
 mod clients;
-#[path = "../../../../../tools/test/lesson/shared/hazards.rs"]
+#[path = "../../../../10-separate-processes/tests/checks/hazards.rs"]
 mod hazards;
-#[path = "../../../../../tools/test/lesson/shared/joining.rs"]
+#[path = "../../../../10-separate-processes/tests/checks/joining.rs"]
 mod joining;
-#[path = "../../../../../tools/test/lesson/shared/network_node.rs"]
+#[path = "../../../../10-separate-processes/tests/checks/network_node.rs"]
 mod network_node;
-#[path = "../../../../../tools/test/lesson/shared/persistence.rs"]
+#[path = "../../../tests/checks/persistence.rs"]
 mod persistence;
-#[path = "../../../../../tools/test/lesson/shared/transport.rs"]
+#[path = "../../../../05-two-node-cluster/tests/checks/replication.rs"]
+mod replication;
+#[path = "../../../../06-two-node-snapshot/tests/checks/snapshots.rs"]
+mod snapshots;
+#[path = "../../../../10-separate-processes/tests/checks/transport.rs"]
 mod transport;
 
 use harness::free_address;
 use hazards::member;
-use lesson::claims::{replication, snapshots};
 use lesson::processes::Program;
 use lesson::{Cluster, Entry, HardState, MemoryStorage, Result, Snapshot, claim, ensure};
 use lesson_std::power;

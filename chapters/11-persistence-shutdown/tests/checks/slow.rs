@@ -1,0 +1,149 @@
+//! The page's program as real processes, in scenarios that are too slow for its `lesson.rs`.
+
+mod durable;
+
+use std::fs;
+
+use ch11_persistence_shutdown::small;
+use durable::Data;
+use harness::free_address;
+use harness::poll::blocking::eventually;
+use lesson::processes::{Node, Program};
+
+const SMALL: Program = Program(env!("CARGO_BIN_EXE_ch11-small"));
+
+/// Removes a member, and returns the output of the attempt that had a definite outcome.
+fn remove(via: &Node, id: usize) -> String {
+    eventually(
+        || match SMALL.run(&["remove", &via.address, &id.to_string()]) {
+            (3, text) => Err(text),
+            (_, text) => Ok(text),
+        },
+    )
+}
+
+#[test]
+fn a_damaged_file_is_reported_and_left_as_it_is() {
+    let data = Data::new();
+    SMALL.add(&data.bootstrap(), 5);
+    let good = fs::read(data.file(1)).expect("a file");
+    for place in 0..good.len() {
+        let mut changed = good.clone();
+        changed[place] ^= 1;
+        assert_eq!(small::record::unseal(&changed), None, "byte {place}");
+        assert_eq!(small::record::unseal(&good[..place]), None, "{place} bytes");
+    }
+    for bad in [
+        vec![],
+        vec![0; 8],
+        good[1..].to_vec(),
+        [&good[..], b"x"].concat(),
+    ] {
+        fs::write(data.file(1), &bad).expect("a file");
+        let (code, text) = SMALL.run(&["restart", &data.of(1)]);
+        assert!(code == 1 && text.contains("node is damaged"), "{text}");
+        assert_eq!(fs::read(data.file(1)).expect("a file"), bad);
+    }
+}
+
+#[test]
+fn a_node_that_cannot_write_stops_without_acknowledging() {
+    let data = Data::new();
+    let mut one = data.bootstrap();
+    SMALL.add(&one, 5);
+    let temporary = data.file(1).with_extension("new");
+    fs::create_dir(&temporary).expect("a free name");
+    assert!(!SMALL.try_add(&one.address, 7));
+    assert_eq!(one.exit_code(), Some(1));
+    // This is what a kill in the middle of a write leaves behind.
+    fs::remove_dir(&temporary).expect("an empty directory");
+    fs::write(&temporary, "half a record").expect("a free name");
+    assert_eq!(SMALL.sum(&data.restart(1)), 5);
+}
+
+#[test]
+fn the_leader_can_leave_and_come_back_with_its_file() {
+    let data = Data::new();
+    let mut nodes = data.cluster(3);
+    let leader = SMALL.leader(&nodes);
+    remove(&nodes[(leader + 1) % 3], leader + 1);
+    drop(nodes.remove(leader));
+    let others: Vec<_> = (1..=3).filter(|id| *id != leader + 1).collect();
+    SMALL.until(&nodes[0], &format!("voters {others:?}"));
+    SMALL.add(&nodes[0], 5);
+    let back = SMALL.join(&["restart", &data.of(leader + 1), "--via", &nodes[0].address]);
+    SMALL.until(&back, "sum 5, voters [1, 2, 3]");
+}
+
+#[test]
+fn a_node_that_has_lost_its_file_cannot_use_its_id_again() {
+    let data = Data::new();
+    let mut nodes = data.cluster(3);
+    let address = nodes.remove(2).address.clone();
+    let (directory, via) = (data.of(3), &nodes[0].address);
+    fs::remove_dir_all(&directory).expect("a directory");
+    let (code, text) = SMALL.run(&["join", &address, &directory, "--id", "3", "--via", via]);
+    assert!(code == 1 && text.contains("id 3 is taken"), "{text}");
+    // The refused node has stored an identity, which must not let it in.
+    let (code, text) = SMALL.run(&["restart", &directory]);
+    assert!(code == 1 && text.contains("pass --via"), "{text}");
+    remove(&nodes[0], 3);
+    let (code, text) = SMALL.run(&["restart", &directory, "--via", via]);
+    assert!(code == 1 && text.contains("id 3 is taken"), "{text}");
+    let four = SMALL.join(&[
+        "join",
+        &free_address(),
+        &data.of(4),
+        "--id",
+        "4",
+        "--via",
+        via,
+    ]);
+    SMALL.until(&four, "voters [1, 2, 4]");
+}
+
+#[test]
+fn a_refused_node_is_told_how_to_try_again() {
+    let data = Data::new();
+    let mut nodes = data.cluster(3);
+    let address = nodes.remove(2).address.clone();
+    SMALL.sum(&nodes[0]);
+    let (directory, via) = (data.of(4), &nodes[0].address);
+    let join = ["join", &address, &directory, "--id", "4", "--via", via];
+    let (_, refusal) = SMALL.run(&join);
+    assert!(refusal.contains("belongs to node 3"), "{refusal}");
+    let again = SMALL.run(&["restart", &directory, "--via", via]).1;
+    for text in [refusal, again] {
+        assert!(text.contains("delete its directory"), "{text}");
+    }
+    fs::remove_dir_all(&directory).expect("a directory");
+    // The removal frees the address.
+    remove(&nodes[0], 3);
+    SMALL.until(&SMALL.join(&join), "voters [1, 2, 4]");
+}
+
+#[test]
+fn the_last_member_does_not_wait_for_one_that_has_left() {
+    let data = Data::new();
+    let nodes = data.cluster(2);
+    remove(&nodes[0], 2);
+    drop(nodes);
+    let one = data.restart(1);
+    assert_eq!(SMALL.sum(&one), 0);
+    assert!(remove(&one, 1).contains("the last member cannot leave"));
+}
+
+/// The failure that the chapter demonstrates.
+#[test]
+fn removing_a_live_member_while_another_is_down_stops_the_cluster() {
+    let data = Data::new();
+    let mut nodes = data.cluster(3);
+    drop(nodes.remove(2));
+    SMALL.sum(&nodes[0]);
+    let leader = SMALL.leader(&nodes);
+    remove(&nodes[leader], 2 - leader);
+    SMALL.until(&nodes[leader], "candidate");
+    // Nothing is lost: the cluster continues when the missing node is back.
+    let _three = data.restart(3);
+    assert_eq!(SMALL.sum(&nodes[leader]), 0);
+}

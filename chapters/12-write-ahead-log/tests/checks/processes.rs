@@ -1,0 +1,6 @@
+//! Tests of the book's copy of the program, as real processes. Cargo runs test targets in the order
+//! of their names, so this one comes after `lesson`, whose failures name a section of the page.
+
+mod cluster;
+#[path = "../../../11-persistence-shutdown/tests/checks/released.rs"]
+mod released;
