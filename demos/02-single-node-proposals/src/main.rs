@@ -1,7 +1,7 @@
 //! Prints the story of chapter 2.
 
-#[path = "../../notice.rs"]
-mod notice;
+#[path = "../../entry.rs"]
+mod entry;
 
 use std::process::ExitCode;
 
@@ -9,7 +9,7 @@ use ch01_single_node_cluster::cli;
 use ch02_single_node_proposals::story;
 
 fn main() -> ExitCode {
-    notice::print("ch02-small");
+    entry::choose("ch02-small", |_| true);
     cli::main(
         env!("CARGO_PKG_NAME"),
         "Chapter 2: commands become log entries, and a state machine applies them.",

@@ -13,11 +13,12 @@ use crate::text::{LEGEND, as_text};
 
 const HELP: &str = "\
 Chapter 3: shows how a storage appends entries, takes snapshots, compacts and reads its
-log. Each case runs on a real MemoryStorage. Without options, all cases are printed.
+log. Each case runs on a real MemoryStorage.
 
-Usage: cargo run -p ch03-detour-memory-storage -- [--list | --case NAME]
+Usage: cargo run -p ch03-detour-memory-storage -- [--all | --list | --case NAME]
 
 Options:
+  --all        print all cases
   --list       list the names of the cases
   --case NAME  print only this case
   -h, --help   print this help
@@ -51,25 +52,30 @@ pub fn main() -> ExitCode {
 /// Parses the arguments after the program's name.
 ///
 /// # Errors
-/// On an unknown option or case, or if `--list` and `--case` are combined.
+/// On an unknown option or case, or if options are combined.
 pub fn parse(args: impl IntoIterator<Item = impl Into<OsString>>) -> Result<Request, UsageError> {
     use lexopt::prelude::*;
     let mut parser = lexopt::Parser::from_args(args);
-    let mut request = Request::All;
+    let mut request = None;
     while let Some(argument) = parser.next()? {
         let asked = match argument {
             Short('h') | Long("help") => return Ok(Request::Help),
+            Long("all") => Request::All,
             Long("list") => Request::List,
             Long("case") => known_case(&parser.value()?.to_string_lossy())?,
             Short(_) | Long(_) | Value(_) => return Err(argument.unexpected().into()),
         };
-        if request != Request::All {
-            let wrong = "use either --list or --case, and only once";
-            return Err(UsageError::new(wrong));
+        if let Some(earlier) = request.replace(asked.clone()) {
+            return Err(UsageError::new(
+                if [earlier, asked].contains(&Request::All) {
+                    "--all takes no other option"
+                } else {
+                    "use either --list or --case, and only once"
+                },
+            ));
         }
-        request = asked;
     }
-    Ok(request)
+    Ok(request.unwrap_or(Request::All))
 }
 
 fn known_case(name: &str) -> Result<Request, UsageError> {

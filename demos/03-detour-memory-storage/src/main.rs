@@ -1,11 +1,11 @@
 //! Prints the storage cases of chapter 3.
 
-#[path = "../../notice.rs"]
-mod notice;
+#[path = "../../entry.rs"]
+mod entry;
 
 use std::process::ExitCode;
 
 fn main() -> ExitCode {
-    notice::print("ch03-small");
+    entry::choose("ch03-small", |_| true);
     ch03_detour_memory_storage::cli::main()
 }

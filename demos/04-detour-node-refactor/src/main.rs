@@ -1,7 +1,7 @@
 //! Prints the story of chapter 4.
 
-#[path = "../../notice.rs"]
-mod notice;
+#[path = "../../entry.rs"]
+mod entry;
 
 use std::process::ExitCode;
 
@@ -9,7 +9,7 @@ use ch01_single_node_cluster::cli;
 use ch04_detour_node_refactor::story;
 
 fn main() -> ExitCode {
-    notice::print("ch04-small");
+    entry::choose("ch04-small", |_| true);
     cli::main(
         env!("CARGO_PKG_NAME"),
         "Chapter 4: the program of chapter 2, refactored into one type.",

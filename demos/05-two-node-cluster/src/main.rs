@@ -1,7 +1,7 @@
 //! Prints the story of chapter 5.
 
-#[path = "../../notice.rs"]
-mod notice;
+#[path = "../../entry.rs"]
+mod entry;
 
 use std::process::ExitCode;
 
@@ -9,7 +9,7 @@ use ch01_single_node_cluster::cli;
 use ch05_two_node_cluster::story;
 
 fn main() -> ExitCode {
-    notice::print("ch05-small");
+    entry::choose("ch05-small", |_| true);
     cli::main(
         env!("CARGO_PKG_NAME"),
         "Chapter 5: a second node joins the cluster, and the nodes exchange messages.",

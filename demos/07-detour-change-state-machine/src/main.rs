@@ -1,7 +1,7 @@
 //! Prints chapter 7's story in the terminal.
 
-#[path = "../../notice.rs"]
-mod notice;
+#[path = "../../entry.rs"]
+mod entry;
 
 use std::process::ExitCode;
 
@@ -9,7 +9,7 @@ use ch06_two_node_snapshot::cli;
 use ch07_detour_change_state_machine::story;
 
 fn main() -> ExitCode {
-    notice::print("ch07-small");
+    entry::choose("ch07-small", |_| true);
     cli::main(
         env!("CARGO_PKG_NAME"),
         "Chapter 7: a different state machine, and independent log compaction.",

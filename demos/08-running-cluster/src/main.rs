@@ -1,13 +1,13 @@
 //! Runs chapter 8's simulation and prints it.
 
-#[path = "../../notice.rs"]
-mod notice;
+#[path = "../../entry.rs"]
+mod entry;
 
 use std::process::ExitCode;
 
 use ch08_running_cluster::cli;
 
 fn main() -> ExitCode {
-    notice::print("ch08-small");
+    entry::choose("ch08-small", |_| true);
     cli::main()
 }

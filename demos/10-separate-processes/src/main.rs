@@ -1,11 +1,11 @@
 //! Runs the demo; see `--help` for usage. The page's program is in `chapters`.
 
-#[path = "../../notice.rs"]
-mod notice;
+#[path = "../../entry.rs"]
+mod entry;
 
 use std::process::ExitCode;
 
 fn main() -> ExitCode {
-    notice::print("ch10-small -- --help");
+    entry::choose("ch10-small -- --help", |_| true);
     ch10_separate_processes::cli::main(std::env::args_os())
 }

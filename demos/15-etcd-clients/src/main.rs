@@ -1,7 +1,7 @@
 //! Runs a member, or a demonstration with three: see `--help`.
 
-#[path = "../../notice.rs"]
-mod notice;
+#[path = "../../entry.rs"]
+mod entry;
 
 use std::process::ExitCode;
 
@@ -12,6 +12,9 @@ static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 #[tokio::main]
 async fn main() -> ExitCode {
-    notice::print("small-etcd -- --help");
+    // The demo stores data even without arguments, so it must keep that command.
+    entry::choose("small-etcd -- --help", |first| {
+        !matches!(first, "" | "help" | "restore")
+    });
     ch15_etcd_clients::cli::main().await
 }

@@ -1,10 +1,13 @@
 //! Runs a member that gossips, or a command for operators: see `--help`.
 
-#[path = "../../notice.rs"]
-mod notice;
+#[path = "../../entry.rs"]
+mod entry;
 
 #[tokio::main]
 async fn main() -> std::process::ExitCode {
-    notice::print("detector -- --help");
+    // The demo stores data even without arguments, so it must keep that command.
+    entry::choose("detector -- --help", |first| {
+        matches!(first, "none" | "crash" | "partition")
+    });
     ch16_gossip::cli::main().await
 }
