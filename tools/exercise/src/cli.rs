@@ -32,9 +32,9 @@ usage: cargo exercise [list]            lists all tasks with your progress
        cargo exercise hint STAGE COUNT  shows the first COUNT hints of a stage of the course
        cargo exercise solution TASK     shows a solution; asks first if yours is not done
        cargo exercise reset TASK        restores the starter; asks first and keeps a copy
-       cargo exercise test NN [FOLDER]  runs the tests of chapter NN on your own crate, which
-                                        is in mine/ unless you name its folder; NN can also be a
-                                        sitting, such as 10b
+       cargo exercise test NN [FOLDER]  runs the tests of chapter NN on your own crate: FOLDER,
+                                        or the one in mine/ that you are in, or the one that the
+                                        chapter uses; NN can also be a sitting, such as 10b
        cargo exercise new LANGUAGE DIR  writes the course's starter for python or go into DIR
 
 for teachers:

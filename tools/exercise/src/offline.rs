@@ -22,7 +22,7 @@ use crate::say;
 /// The folders that a class needs besides the crate folders.
 const FOLDERS: [&str; 2] = ["book", "labs"];
 /// The files in the root that a class needs.
-const FILES: [&str; 10] = [
+const FILES: [&str; 11] = [
     ".gitignore",
     "ARCHITECTURE.md",
     CONFIG,
@@ -33,6 +33,7 @@ const FILES: [&str; 10] = [
     "LICENSE-MIT",
     "README.md",
     "book.toml",
+    "mine/.cargo/config.toml",
 ];
 const CONFIG: &str = ".cargo/config.toml";
 /// Added to cargo's settings in the copy.

@@ -15,6 +15,9 @@ const IN_SITTINGS: [(u8, u8); 3] = [(5, 3), (10, 4), (11, 4)];
 /// The subfolder of such a chapter that holds the crates of the other sittings.
 pub(crate) const SITTINGS_FOLDER: &str = "sittings";
 
+/// The folder that the repository reserves for the reader's crates.
+pub const MINE: &str = "mine";
+
 /// The reader's crates, and their chapters. The first match counts.
 const CRATES: [(&str, RangeInclusive<u8>); 6] = [
     ("mine/background", VARIATION..=VARIATION),

@@ -7,5 +7,5 @@
 mod chapter;
 mod sources;
 
-pub use chapter::Chapter;
+pub use chapter::{Chapter, MINE};
 pub use sources::{MANIFESTS, Sources};

@@ -8,7 +8,7 @@ use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
-use start::{Chapter, Sources};
+use start::{Chapter, MINE, Sources};
 
 const USAGE: &str = "Usage: cargo start CHAPTER [FOLDER] [--finished]";
 
@@ -16,6 +16,7 @@ const HELP: &str = "\
 Arguments:
   CHAPTER     The number of a chapter, from 01 to 19, or a sitting such as 10b
   FOLDER      A new or empty folder [default: the one in mine/ that the chapter uses]
+              A path that begins with mine/ always starts in the repository's folder
 
 Options:
   --finished  Write the crate as it stands at the end of the chapter
@@ -121,12 +122,13 @@ fn run(request: &Request) -> Result<String, Failure> {
     let here = env::current_dir().and_then(fs::canonicalize);
     let here = here.map_err(failed("cannot find the current folder"))?;
     let repository = find_repository(&here)?;
-    let usual = source.crate_folder();
-    let folder = match &request.folder {
-        Some(folder) => folder.clone(),
-        None if here == repository => usual.into(),
-        None => repository.join(usual),
-    };
+    let usual = Path::new(source.crate_folder());
+    let mut folder = request.folder.as_deref().unwrap_or(usual).to_owned();
+    // The pages' commands must not create `mine/small/mine/fresh`.
+    if folder.starts_with(MINE) {
+        let depth = here.components().count() - repository.components().count();
+        folder = Path::new(&"../".repeat(depth)).join(folder);
+    }
     let shown = folder.display().to_string();
     if !is_free(&folder) {
         let flag = if request.finished { " --finished" } else { "" };

@@ -2,7 +2,7 @@
 
 use std::path::{Component, Path, PathBuf, Prefix};
 
-use start::Sources;
+use start::{MINE, Sources};
 
 /// The path from a crate in `mine/` to the repository, as the pages spell it.
 const UP: &str = "../../";
@@ -10,7 +10,7 @@ const UP: &str = "../../";
 /// Adapts the crate to `folder`. Returns the path that now stands for `../../`, if it differs.
 /// Both paths must be canonical.
 pub(crate) fn relocate(sources: &mut Sources, folder: &Path, repository: &Path) -> Option<String> {
-    if folder.parent() == Some(&repository.join("mine")) {
+    if folder.parent() == Some(&repository.join(MINE)) {
         return None;
     }
     let up = match folder.strip_prefix(repository) {

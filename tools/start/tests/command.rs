@@ -134,6 +134,21 @@ fn the_readers_work_is_never_overwritten() {
 }
 
 #[test]
+fn a_folder_in_mine_is_the_same_from_inside_a_crate() {
+    let repository = Repository::new();
+    repository.start(&["02"], 0);
+    let small = repository.path("mine/small");
+    let start = |arguments, code| run(env!("CARGO_BIN_EXE_start"), arguments, &small, code);
+    assert!(start(&["02", "--finished"], 1).contains("cargo start 02 mine/small-02"));
+    start(&["02", "mine/small", "--finished"], 1);
+    start(&["02", ".", "--finished"], 1);
+    assert_eq!(repository.read("mine/small/src/main.rs"), "// one\n");
+
+    assert!(start(&["02", "mine/fresh"], 0).contains("cd ../../mine/fresh"));
+    assert_eq!(repository.read("mine/fresh/Cargo.toml"), MANIFEST);
+}
+
+#[test]
 fn cargo_accepts_the_crate_in_any_folder() {
     let repository = Repository::new();
     for folder in ["mine/other", "mine/a/b", "inside", "a/b", "../outside"] {

@@ -14,11 +14,13 @@ mod runner;
 mod simulation;
 mod sources;
 
-use std::path::Path;
+use std::env;
+use std::fs;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use similar::TextDiff;
-use start::Chapter;
+use start::{Chapter, MINE};
 
 pub(crate) use runner::{Built, Runner, Tests};
 pub(crate) use sources::{Crate, MAIN};
@@ -41,7 +43,7 @@ pub(crate) fn chapter(number: &str) -> Result<Chapter, String> {
     })
 }
 
-/// Tests the crate in `folder`, or in the chapter's usual one. Returns whether all claims hold.
+/// Tests the crate that [`read`] finds. Returns whether all claims hold.
 pub(crate) fn test(
     root: &Path,
     chapter: Chapter,
@@ -100,14 +102,32 @@ pub(crate) fn diff(root: &Path, chapter: Chapter, folder: Option<&Path>) -> Resu
     Ok(())
 }
 
-fn read(root: &Path, chapter: Chapter, folder: Option<&Path>) -> Result<Crate, Failure> {
-    let usual = root.join(chapter.crate_folder());
-    let folder = folder.unwrap_or(&usual);
+/// Reads the crate in `named`, or else the current crate, or else the chapter's usual one.
+fn read(root: &Path, chapter: Chapter, named: Option<&Path>) -> Result<Crate, Failure> {
+    let folder = match named {
+        // The pages write `mine/small`, wherever the reader's terminal is.
+        Some(named) if named.starts_with(MINE) && !named.exists() => root.join(named),
+        Some(named) => named.to_owned(),
+        None => current_crate(root).unwrap_or_else(|| root.join(chapter.crate_folder())),
+    };
     if !folder.join(MAIN).is_file() {
         return Err(Failure::Failed(format!(
             "{} has no {MAIN}. Name the folder of your crate: cargo exercise test {chapter} FOLDER",
             folder.display()
         )));
     }
-    Crate::read(folder)
+    if named.is_none() {
+        let shown = folder.strip_prefix(root).unwrap_or(&folder);
+        say!("Your crate: {}\n", shown.display());
+    }
+    Crate::read(&folder)
+}
+
+/// The crate in `mine` that contains the current folder, if there is one.
+fn current_crate(root: &Path) -> Option<PathBuf> {
+    let here = env::current_dir().and_then(fs::canonicalize).ok()?;
+    let mine = root.join(MINE);
+    let mut folders = here.ancestors().take_while(|it| it.starts_with(&mine));
+    let found = folders.find(|it| it.join("Cargo.toml").is_file())?;
+    Some(found.to_owned())
 }

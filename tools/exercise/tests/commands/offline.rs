@@ -19,6 +19,8 @@ fn the_copy_has_what_a_class_needs_and_nobody_s_answers() {
     );
     tiny.write("engine/src/lib.rs", "");
     tiny.write("submissions/anna/double.rs", RIGHT);
+    tiny.write("mine/.cargo/config.toml", "[alias]");
+    tiny.write("mine/small/src/main.rs", "");
     tiny.write(FILE, RIGHT);
     assert_eq!(tiny.run("check 01.1").0, 0);
     let (code, said) = tiny.run("offline copy");
@@ -33,7 +35,14 @@ fn the_copy_has_what_a_class_needs_and_nobody_s_answers() {
         &tiny.read("copy/.cargo/config.toml"),
         &["directory = \"vendor\"", "offline = true"],
     );
-    for name in ["submissions", "exercises/.progress", "target", "empty"] {
+    assert_eq!(tiny.read("copy/mine/.cargo/config.toml"), "[alias]");
+    for name in [
+        "submissions",
+        "exercises/.progress",
+        "mine/small",
+        "target",
+        "empty",
+    ] {
         assert!(!tiny.path("copy").join(name).exists(), "{name}");
     }
     assert_eq!(tiny.read(FILE), RIGHT, "the original answer is kept");
