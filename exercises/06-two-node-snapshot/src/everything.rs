@@ -1,3 +1,5 @@
+//! **Skip this task**, unless your teacher has set it. The book no longer uses it.
+//!
 //! Write: a complete snapshot.
 //!
 //! In the chapter, the storage creates the snapshot and fills in what it knows. Here you fill in

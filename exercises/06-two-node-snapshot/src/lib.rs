@@ -8,5 +8,5 @@
 
 pub mod backup;
 pub mod cut;
-pub mod everything;
+pub mod everything; // The book no longer uses this task.
 pub mod prediction;

@@ -7,6 +7,6 @@
 #![allow(dead_code, unused_imports, unused_mut, unused_variables)]
 
 pub mod lock;
-pub mod once;
+pub mod once; // The book no longer uses this task.
 pub mod prediction;
 pub mod sessions;

@@ -5,7 +5,7 @@
 // A starter has parameters and imports that only the solution uses.
 #![allow(unused_imports, unused_variables)]
 
-pub mod append_thread;
+pub mod append_thread; // The book no longer uses this task.
 pub mod lost;
 pub mod prediction;
 pub mod syncing;

@@ -8,5 +8,5 @@
 pub mod backoff;
 pub mod decoder;
 pub mod failover;
-pub mod once;
+pub mod once; // The book no longer uses this task.
 pub mod prediction;

@@ -1,3 +1,5 @@
+//! **Skip this task**, unless your teacher has set it. The book no longer uses it.
+//!
 //! Extend: propose twice, apply once.
 //!
 //! A client proposes 5 and gets `unknown`: the 5 may or may not be in the log. The client wants to

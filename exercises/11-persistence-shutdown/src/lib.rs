@@ -7,7 +7,7 @@
 #![allow(unused_variables)]
 
 pub mod disk;
-pub mod log;
+pub mod log; // The book no longer uses this task.
 pub mod prediction;
 pub mod removal;
 pub mod replace;

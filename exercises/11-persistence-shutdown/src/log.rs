@@ -1,3 +1,5 @@
+//! **Skip this task**, unless your teacher has set it. The book no longer uses it.
+//!
 //! Extend: an append-only log.
 //!
 //! The chapter's node rewrites its whole file on every write, which gets slower as the log grows.

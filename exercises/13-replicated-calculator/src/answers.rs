@@ -1,3 +1,5 @@
+//! **Skip this task**, unless your teacher has set it. The book no longer uses it.
+//!
 //! Extend: a calculator that remembers its answers.
 //!
 //! A client that gets no answer repeats its request, with the same key. `raft_node::once::Once`

@@ -1,3 +1,5 @@
+//! **Skip this task**, unless your teacher has set it. The book no longer uses it.
+//!
 //! Write: move money between accounts.
 //!
 //! Each account is a key, and its value is the balance. Many programs move money at the same time.

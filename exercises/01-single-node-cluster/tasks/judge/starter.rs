@@ -1,3 +1,5 @@
+//! **Skip this task**, unless your teacher has set it. The book no longer uses it.
+//!
 //! Break: a checker for loops.
 //!
 //! Remove `apply_conf_change` from the chapter's loop, and the program still ends with a leader. So

@@ -1,3 +1,5 @@
+//! **Skip this task**, unless your teacher has set it. The book no longer uses it.
+//!
 //! Extend: apply each command once.
 //!
 //! A client that gets `Unknown` has a problem. If it retries, its command may be applied twice. If

@@ -1,3 +1,5 @@
+//! **Skip this task**, unless your teacher has set it. The book no longer uses it.
+//!
 //! Write: the append thread.
 //!
 //! A node's loop puts work items into a queue and continues. This function is the thread at the

@@ -38,14 +38,16 @@ pub struct Chapter {
     pub title: String,
     /// Its first page, relative to the repository's root.
     pub page: PathBuf,
-    /// All its tasks, including the retired ones.
+    /// All its tasks by number, including the retired ones.
     pub tasks: Vec<Task>,
 }
 
 impl Chapter {
-    /// The tasks that are not retired.
+    /// The tasks that are not retired, from easy to hard.
     pub fn current_tasks(&self) -> impl Iterator<Item = &Task> {
-        self.tasks.iter().filter(|task| !task.about.retired)
+        let mut tasks: Vec<_> = self.tasks.iter().filter(|it| !it.about.retired).collect();
+        tasks.sort_by_key(|task| task.about.level);
+        tasks.into_iter()
     }
 }
 
@@ -311,8 +313,7 @@ pub fn choose<'a>(chapters: &'a [Chapter], selector: &str) -> Result<Vec<&'a Tas
     let found: Vec<_> = chapter.tasks.iter().filter(is_meant).collect();
     if found.is_empty() {
         let known = chapter
-            .tasks
-            .iter()
+            .current_tasks()
             .map(|it| format!("{} ({})", it.id(), it.name));
         return Err(Failure::Usage(format!(
             "chapter {number:02} has no task `{task}`. It has: {}",
@@ -416,6 +417,14 @@ mod tests {
             let tasks = choose(&chapters, selector).unwrap();
             assert_eq!(tasks.iter().map(|it| it.id()).collect::<Vec<_>>(), [id]);
         }
+    }
+
+    #[test]
+    fn tasks_are_ordered_by_level_and_keep_their_ids() {
+        let mut chapters = chapters();
+        chapters[0].tasks[0].about.level = Level::Hard;
+        let ids: Vec<_> = chapters[0].current_tasks().map(Task::id).collect();
+        assert_eq!(ids, ["01.2", "01.1"]);
     }
 
     #[test]

@@ -11,7 +11,7 @@ use crate::{COURSE, NO_CHAPTER, stage_folder, text_and_anchor};
 pub type Replacement = [String; 2];
 
 /// How difficult a task is.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Deserialize)]
 #[serde(rename_all = "lowercase")]
 #[expect(missing_docs, reason = "the variants are the words that students see")]
 pub enum Level {
@@ -83,7 +83,7 @@ pub struct Wrong {
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct About {
-    /// The position within the chapter, from 1.
+    /// The number after the dot in the task's id, from 1.
     pub number: u32,
     /// The title, without the number.
     pub title: String,
