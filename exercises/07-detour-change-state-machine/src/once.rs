@@ -1,6 +1,6 @@
-//! **Skip this task**, unless your teacher has set it. The book no longer uses it.
-//!
 //! Extend: apply each command once.
+//!
+//! **Skip this task**, unless your teacher has set it. The book no longer uses it.
 //!
 //! A client that gets `Unknown` has a problem. If it retries, its command may be applied twice. If
 //! it does not, the command may never be applied. `Once<M>` solves this. It is a state machine that

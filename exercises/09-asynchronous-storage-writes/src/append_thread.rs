@@ -1,6 +1,6 @@
-//! **Skip this task**, unless your teacher has set it. The book no longer uses it.
-//!
 //! Write: the append thread.
+//!
+//! **Skip this task**, unless your teacher has set it. The book no longer uses it.
 //!
 //! A node's loop puts work items into a queue and continues. This function is the thread at the
 //! other end. It takes work items until the loop closes the queue, and follows three rules:

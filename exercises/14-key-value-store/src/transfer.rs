@@ -1,6 +1,6 @@
-//! **Skip this task**, unless your teacher has set it. The book no longer uses it.
-//!
 //! Write: move money between accounts.
+//!
+//! **Skip this task**, unless your teacher has set it. The book no longer uses it.
 //!
 //! Each account is a key, and its value is the balance. Many programs move money at the same time.
 //! These are the rules:

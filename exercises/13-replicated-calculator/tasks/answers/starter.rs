@@ -1,6 +1,6 @@
-//! **Skip this task**, unless your teacher has set it. The book no longer uses it.
-//!
 //! Extend: a calculator that remembers its answers.
+//!
+//! **Skip this task**, unless your teacher has set it. The book no longer uses it.
 //!
 //! A client that gets no answer repeats its request, with the same key. `raft_node::once::Once`
 //! makes that safe for any state machine. Write this part yourself, for the calculator:
