@@ -36,24 +36,11 @@ jobs:
       - name: Compile the labs' changed engines for the playground
         run: cargo lab module
       - name: Build the book for the address that it will have
-        run: cargo book build
+        run: cargo book build --api
         env:
           BOOK_URL: ${{ steps.pages.outputs.base_url }}
           MDBOOK_OUTPUT__HTML__GIT_REPOSITORY_URL: ${{ github.server_url }}/${{ github.repository }}
           MDBOOK_OUTPUT__HTML__EDIT_URL_TEMPLATE: ${{ github.server_url }}/${{ github.repository }}/edit/main/{path}
-      - name: Build the engine's documentation
-        run: |
-          cargo doc -p raft-kernel --no-deps --locked
-          mkdir -p target/book/api
-          cp -r target/doc/. target/book/api/
-          cat > target/book/api/index.html <<'HTML'
-          <!DOCTYPE html>
-          <html lang="en">
-          <title>raft-kernel</title>
-          <meta http-equiv="refresh" content="0; url=raft_kernel/index.html">
-          <a href="raft_kernel/index.html">raft-kernel</a>
-          </html>
-          HTML
       - uses: actions/upload-pages-artifact@v5
         with:
           path: target/book

@@ -6,6 +6,8 @@ use std::time::Duration;
 use clap::error::ErrorKind;
 use clap::{Args, CommandFactory, Parser, Subcommand};
 
+use crate::api::Api;
+
 /// Builds, serves and checks the book.
 ///
 /// Without a command it serves the book and opens it in the browser.
@@ -17,6 +19,11 @@ pub(crate) struct Cli {
     #[arg(long, global = true, value_name = "DIR")]
     pub(crate) root: Option<PathBuf>,
 
+    /// Also build the engine's documentation, and link the chapters to it (for `serve`, `build`
+    /// and `check`)
+    #[arg(long, global = true)]
+    api: bool,
+
     #[command(flatten)]
     serve: ServeOptions,
 
@@ -27,8 +34,9 @@ pub(crate) struct Cli {
 const EXAMPLES: &str = "\
 Examples:
   cargo book                     read the book, and see it change while you write
+  cargo book --api               the same, with links to the engine's documentation
   cargo book serve --port 4000   serve it on a port of your choice
-  cargo book check               what continuous integration runs
+  cargo book check --api         what continuous integration runs
   cargo book update              update the program output shown in the pages
   cargo book follow --page 05-   type and run chapter 05 as a reader would";
 
@@ -133,6 +141,20 @@ impl RunOptions {
 }
 
 impl Cli {
+    /// Returns whether the site gets the engine's documentation.
+    pub(crate) fn api(&self) -> Api {
+        match self.command {
+            _ if !self.api => Api::Omitted,
+            None | Some(Command::Serve(_) | Command::Build | Command::Check(_)) => Api::Included,
+            Some(_) => Self::command()
+                .error(
+                    ErrorKind::ArgumentConflict,
+                    "--api belongs to `serve`, `build` and `check`",
+                )
+                .exit(),
+        }
+    }
+
     /// Returns the command. The options of `serve` may also come before it.
     pub(crate) fn into_command(self) -> Command {
         let early = self.serve;

@@ -4,6 +4,7 @@
 //! from a file that the workspace compiles or is typed in by `cargo book follow`, every output was
 //! printed by the program, and every link within the book works.
 
+mod api;
 mod check;
 mod cli;
 mod finding;
@@ -31,6 +32,7 @@ use anyhow::Result;
 use clap::Parser;
 use toolkit::process;
 
+use api::Api;
 use cli::{Cli, Command};
 use site::Audience;
 use workspace::Workspace;
@@ -51,6 +53,7 @@ fn main() -> ExitCode {
 /// Returns `false` if the book has problems. They have already been reported.
 fn run(cli: Cli) -> Result<bool> {
     let given = cli.root.clone();
+    let api = cli.api();
     let command = cli.into_command();
     #[cfg(unix)]
     if let Command::Shell { startup_file } = &command {
@@ -59,11 +62,11 @@ fn run(cli: Cli) -> Result<bool> {
     let root = workspace::find_root(given.as_deref())?;
     let workspace = Rc::new(Workspace::load(&root)?);
     match command {
-        Command::Serve(options) => serve::run(&workspace, &options).map(|()| true),
-        Command::Build => build(&workspace),
+        Command::Serve(options) => serve::run(&workspace, &options, api).map(|()| true),
+        Command::Build => build(&workspace, api),
         Command::Check(options) => {
             process::exit_on_interrupt()?;
-            check::run(&workspace, &options)
+            check::run(&workspace, &options, api)
         }
         Command::Update(options) => {
             process::exit_on_interrupt()?;
@@ -78,8 +81,8 @@ fn run(cli: Cli) -> Result<bool> {
     }
 }
 
-fn build(workspace: &Rc<Workspace>) -> Result<bool> {
-    let site = site::build(workspace, Audience::Published)?;
+fn build(workspace: &Rc<Workspace>, api: Api) -> Result<bool> {
+    let site = site::build(workspace, Audience::Published, api)?;
     let problems = finding::report(site.findings);
     if site.written {
         println!(

@@ -13,6 +13,8 @@ use mdbook_driver::builtin_preprocessors::{IndexPreprocessor, LinkPreprocessor};
 use mdbook_driver::config::Config;
 use regex::Regex;
 
+use crate::api::links::ApiLinks;
+use crate::api::{self, Api};
 use crate::finding::{Finding, Problem};
 use crate::playground::Files;
 use crate::preprocess::{Directives, Seen};
@@ -95,7 +97,7 @@ pub(crate) fn source_folder(root: &Path, config: &Config) -> PathBuf {
     root.join(&config.book.src)
 }
 
-pub(crate) fn build(workspace: &Rc<Workspace>, audience: Audience<'_>) -> Result<Site> {
+pub(crate) fn build(workspace: &Rc<Workspace>, audience: Audience<'_>, api: Api) -> Result<Site> {
     let config = load_config(&workspace.root, audience)?;
     let source = source_folder(&workspace.root, &config);
     let mut site = Site {
@@ -121,11 +123,14 @@ pub(crate) fn build(workspace: &Rc<Workspace>, audience: Audience<'_>) -> Result
         _ => true,
     };
     let (pages, messages) =
-        warnings::collect(|| run_mdbook(workspace, config, &playground, &seen, &wanted));
+        warnings::collect(|| run_mdbook(workspace, config, api, &playground, &seen, &wanted));
     match pages {
         Ok(pages) => {
             if let Some(files) = playground.as_ref() {
                 files.write(&site.folder)?;
+            }
+            if api == Api::Included {
+                api::write(workspace, &site.folder)?;
             }
             let mut to_publish = pages.clone();
             if let Audience::Draft(drafted) = audience {
@@ -174,7 +179,14 @@ pub(crate) fn render_only(
     config.set("output.html.print.enable", false)?;
     let source = config.book.src.clone();
     let seen = Rc::new(RefCell::new(Seen::default()));
-    let pages = run_mdbook(workspace, config, &Rc::new(None), &seen, wanted);
+    let pages = run_mdbook(
+        workspace,
+        config,
+        Api::Omitted,
+        &Rc::new(None),
+        &seen,
+        wanted,
+    );
     let mut pages = pages.context("mdBook cannot build the book")?;
     pages.retain(|page| page.markdown.strip_prefix(&source).is_ok_and(wanted));
     Ok((pages, seen.take().findings))
@@ -183,6 +195,7 @@ pub(crate) fn render_only(
 fn run_mdbook(
     workspace: &Rc<Workspace>,
     config: Config,
+    api: Api,
     playground: &Rc<Option<Files>>,
     seen: &Rc<RefCell<Seen>>,
     wanted: &dyn Fn(&Path) -> bool,
@@ -195,7 +208,10 @@ fn run_mdbook(
             chapter.content.clear();
         }
     });
-    // Preprocessors run in this order. Ours must be first: it derives captions from the include
+    if api == Api::Included {
+        book.with_preprocessor(ApiLinks::read(&workspace.root)?);
+    }
+    // Preprocessors run in this order. Ours must be first: captions are derived from the include
     // directives, and mdBook's `links` preprocessor replaces those directives.
     let directives = Directives::new(Rc::clone(workspace), Rc::clone(playground), Rc::clone(seen));
     book.with_preprocessor(directives)

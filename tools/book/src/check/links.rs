@@ -16,6 +16,7 @@ use walkdir::WalkDir;
 
 use super::html::{self, Html, Reference, Use, css_addresses};
 use super::locate::Sources;
+use crate::api;
 use crate::finding::{Finding, Problem};
 use crate::site::Site;
 use crate::workspace::Workspace;
@@ -106,14 +107,18 @@ impl Files {
                 fs::read_to_string(entry.path())
                     .with_context(|| format!("cannot read {}", entry.path().display()))
             };
+            // The book links into rustdoc's pages, but their own links are rustdoc's business.
+            let is_ours = !path.starts_with(api::FOLDER);
             match path.extension().and_then(|it| it.to_str()) {
                 Some("html") => {
                     let page = html::scan(&read()?);
                     let ids = page.ids.iter().map(|(id, _)| id.clone()).collect();
                     files.ids.insert(path.clone(), ids);
-                    files.pages.push((path.clone(), page));
+                    if is_ours {
+                        files.pages.push((path.clone(), page));
+                    }
                 }
-                Some("css") => {
+                Some("css") if is_ours => {
                     files.styles.insert(path.clone(), read()?);
                 }
                 _ => {}

@@ -5,6 +5,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use super::links::Fault;
+use crate::api;
 use crate::finding::{Finding, Problem};
 use crate::site::Site;
 use crate::workspace::Workspace;
@@ -42,6 +43,10 @@ impl<'a> Sources<'a> {
             Some(markdown) if fault.authored => {
                 let text = fs::read_to_string(self.workspace.root.join(markdown));
                 let line = line_with(&text.unwrap_or_default(), &fault.needle);
+                if line.is_none() && fault.needle.contains(api::links::PREFIX) {
+                    let fix = "take the item's address from `cargo doc -p raft-kernel --open`";
+                    return Problem::new(fault.problem.what, fix).at(api::links::FILE, None);
+                }
                 fault.problem.at(markdown, line)
             }
             _ => fault.problem.at(self.site_folder.join(html), fault.line),

@@ -46,7 +46,7 @@ pub(crate) struct Seen {
     pub(crate) listings: usize,
 }
 
-/// The preprocessor that mdBook runs first.
+/// The preprocessor that expands the directives. It runs before mdBook's own.
 pub(crate) struct Directives {
     workspace: Rc<Workspace>,
     /// The files of the playground, if the book has one.

@@ -12,12 +12,14 @@ use std::rc::Rc;
 
 use anyhow::{Result, bail};
 
+use crate::api::Api;
 use crate::finding;
 use crate::site::{self, Audience, RenderedPage};
 use crate::workspace::Workspace;
 
 pub(super) struct Builder {
     root: PathBuf,
+    api: Api,
     /// The folder of the last complete build.
     complete: PathBuf,
     /// Whether a source has changed since then.
@@ -31,9 +33,10 @@ pub(super) struct Builder {
 
 impl Builder {
     /// Builds the whole book.
-    pub(super) fn start(root: &Path) -> Result<Self> {
+    pub(super) fn start(root: &Path, api: Api) -> Result<Self> {
         let mut builder = Self {
             root: root.to_owned(),
+            api,
             complete: PathBuf::new(),
             is_outdated: true,
             draft: None,
@@ -120,7 +123,7 @@ impl Builder {
         self.draft = None;
         let workspace = Rc::new(Workspace::load(&self.root)?);
         let audience = draft.as_deref().map_or(Audience::Local, Audience::Draft);
-        let site = site::build(&workspace, audience)?;
+        let site = site::build(&workspace, audience, self.api)?;
         finding::report(site.findings);
         if site.written {
             self.pages = site.pages;

@@ -18,6 +18,7 @@ use axum::Router;
 use axum::routing::get;
 use tokio::sync::Mutex;
 
+use crate::api::Api;
 use crate::cli::ServeOptions;
 use crate::playground;
 use crate::workspace::Workspace;
@@ -29,13 +30,13 @@ const FIRST_PORT: u16 = 3000;
 const PORTS: u16 = 20;
 
 /// Serves the book until Ctrl-C is pressed.
-pub(crate) fn run(workspace: &Workspace, options: &ServeOptions) -> Result<()> {
+pub(crate) fn run(workspace: &Workspace, options: &ServeOptions, api: Api) -> Result<()> {
     let listener = bind(options.port)?;
     if !options.no_install {
         playground::add_target(workspace);
     }
     eprintln!("Building the book. The first time, this takes about a minute.");
-    let builder = Arc::new(Mutex::new(Builder::start(&workspace.root)?));
+    let builder = Arc::new(Mutex::new(Builder::start(&workspace.root, api)?));
     let address = format!("http://{}/", listener.local_addr()?);
     let builds = Builds::new();
     start_watching(&workspace.root, builds.clone(), Arc::clone(&builder))?;

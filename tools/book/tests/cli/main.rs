@@ -1,6 +1,7 @@
 //! Runs the tool as users do. Each test creates a small book and a small workspace in its own
 //! folder, and checks the output of the tool.
 
+mod api;
 mod command_line;
 mod comparison;
 mod diagrams;
