@@ -336,6 +336,10 @@ where
     }
 
     fn handle_done(&mut self, done: Done<M::Output, N::Reader>) -> Result<(), End> {
+        if let Done::SnapshotMade(_) | Done::SnapshotOffered(_) | Done::NoSnapshot(_) = done {
+            // The next snapshot may have become due meanwhile, and an idle node has no other job.
+            self.state_machine.send(ToApply::Nothing);
+        }
         match done {
             Done::Stored {
                 works,

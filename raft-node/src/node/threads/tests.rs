@@ -2,6 +2,8 @@
 
 use std::io::{self, Read};
 use std::path::{Path, PathBuf};
+use std::sync::OnceLock;
+use std::sync::atomic::{AtomicU8, Ordering};
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
@@ -190,4 +192,54 @@ async fn a_damaged_state_is_not_sent_and_does_not_stop_the_leader() {
     assert_eq!(two.read(|count| count.0).await, Ok(11));
     two.stop().await;
     one.stop().await;
+}
+
+/// Counts commands. No snapshot of it is written before `DISK_IS_READY` is set.
+struct Slow(u8);
+
+static DISK_IS_READY: OnceLock<()> = OnceLock::new();
+static WRITTEN_COUNT: AtomicU8 = AtomicU8::new(0);
+
+impl Machine for Slow {
+    type Command = ();
+    type Output = u8;
+
+    fn new() -> Self {
+        Slow(0)
+    }
+
+    fn apply(&mut self, (): ()) -> u8 {
+        self.0 += 1;
+        self.0
+    }
+
+    fn image(&self) -> io::Result<Image> {
+        let count = self.0;
+        Ok(Box::new(move |to| {
+            DISK_IS_READY.wait();
+            WRITTEN_COUNT.store(count, Ordering::Relaxed);
+            to.write_all(&[count])
+        }))
+    }
+
+    fn restore(from: &mut dyn Read) -> io::Result<Self> {
+        let mut count = [0];
+        from.read_exact(&mut count)?;
+        Ok(Slow(count[0]))
+    }
+}
+
+#[tokio::test]
+async fn an_idle_node_takes_the_snapshot_that_became_due_during_the_previous_one() {
+    let directory = tempfile::tempdir().expect("a directory");
+    let node = builder::<Slow>(directory.path()).snapshots(1, u64::MAX, 0);
+    let node = node.start().await.expect("the node creates a cluster");
+    let counts = [node.propose(()).await, node.propose(()).await];
+    // The thread handles jobs in order, so it is done with the commands once it answers a read.
+    let count = node.read(|state| state.0).await;
+    DISK_IS_READY.get_or_init(|| ());
+    assert_eq!((counts, count), ([Ok(1), Ok(2)], Ok(2)));
+    let is_written = async || WRITTEN_COUNT.load(Ordering::Relaxed) == 2;
+    until("a snapshot of both commands", is_written).await;
+    node.stop().await;
 }
