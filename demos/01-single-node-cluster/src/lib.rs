@@ -18,17 +18,14 @@ pub type Result<T> = std::result::Result<T, Box<dyn std::error::Error + Send + S
 pub const NODE: raft_kernel::NodeId = 1;
 
 /// Creates a node and its storage, and bootstraps a cluster with this node as its only member.
-// ANCHOR: start
 pub fn start(seed: u64) -> Result<(RawNode<MemoryStorage>, MemoryStorage)> {
     let storage = MemoryStorage::new();
     let mut raft = RawNode::new(&config(seed), storage.clone())?;
     raft.bootstrap([(NODE, "")])?;
     Ok((raft, storage))
 }
-// ANCHOR_END: start
 
 /// The settings of this chapter's node. `seed` determines its election timeouts.
-// ANCHOR: config
 pub fn config(seed: u64) -> Config {
     Config {
         seed,
@@ -40,7 +37,6 @@ pub fn config(seed: u64) -> Config {
         ..Config::new(NODE)
     }
 }
-// ANCHOR_END: config
 
 /// Runs one turn of the loop: takes a [`Ready`], does the work that it lists, and calls `advance`
 /// to report that the work is done. Returns a copy of the contents of the `Ready`. If there was
@@ -48,7 +44,6 @@ pub fn config(seed: u64) -> Config {
 ///
 /// # Errors
 /// If the storage or the engine fails, or if a committed configuration change cannot be applied.
-// ANCHOR: turn
 pub fn turn(raft: &mut RawNode<MemoryStorage>, storage: &MemoryStorage) -> Result<Turn> {
     let ready = raft.ready()?;
     let turn = Turn::of(&ready);
@@ -71,7 +66,6 @@ pub fn turn(raft: &mut RawNode<MemoryStorage>, storage: &MemoryStorage) -> Resul
     raft.advance(ready)?;
     Ok(turn)
 }
-// ANCHOR_END: turn
 
 /// A copy of what one [`Ready`] held. `advance` consumes the `Ready` itself; the story and the
 /// tests look at this copy.

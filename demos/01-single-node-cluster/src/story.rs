@@ -1,4 +1,4 @@
-//! What `cargo run -p ch01-single-node-cluster` prints.
+//! What `cargo run -p ch01-single-node-cluster -- --seed 1` prints.
 
 use std::io::Write;
 
@@ -24,7 +24,6 @@ pub fn tell(seed: u64, out: &mut dyn Write) -> Result<()> {
         "\nNode {NODE} is a {} and waits to hear from a leader.",
         raft.role()
     )?;
-    // ANCHOR: wait
     while raft.role() != Role::Leader {
         raft.tick()?;
         ticks += 1;
@@ -36,7 +35,6 @@ pub fn tell(seed: u64, out: &mut dyn Write) -> Result<()> {
             turns += settle(&mut raft, &storage, turns, out)?;
         }
     }
-    // ANCHOR_END: wait
 
     writeln!(
         out,

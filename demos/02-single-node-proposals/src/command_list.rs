@@ -6,7 +6,6 @@
 use std::fmt;
 
 /// All committed commands, in log order.
-// ANCHOR: command_list
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct CommandList {
     commands: Vec<u8>,
@@ -29,7 +28,6 @@ impl CommandList {
             }),
         }
     }
-    // ANCHOR_END: command_list
 
     /// The commands applied so far.
     pub fn commands(&self) -> &[u8] {

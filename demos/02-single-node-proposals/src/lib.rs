@@ -16,21 +16,18 @@ use raft_kernel::{Error, MemoryStorage, Payload, Proposed, RawNode};
 /// # Errors
 /// [`Error::ProposalDropped`], for example while there is no leader. The error contains the reason
 /// and the command. A dropped command is not in any log.
-// ANCHOR: propose
 pub fn propose(
     raft: &mut RawNode<MemoryStorage>,
     command: u8,
 ) -> std::result::Result<Proposed, Error> {
     raft.propose(vec![command])
 }
-// ANCHOR_END: propose
 
 /// Runs one turn of the loop, as in chapter 1, and applies committed commands to `machine`.
 ///
 /// # Errors
 /// If the storage, the engine or the state machine fails. The `Ready` is then not acknowledged,
 /// and the node must stop.
-// ANCHOR: turn
 pub fn turn(
     raft: &mut RawNode<MemoryStorage>,
     storage: &MemoryStorage,
@@ -59,4 +56,3 @@ pub fn turn(
     raft.advance(ready)?;
     Ok(turn)
 }
-// ANCHOR_END: turn

@@ -1,4 +1,4 @@
-//! What `cargo run -p ch02-single-node-proposals` prints.
+//! What `cargo run -p ch02-single-node-proposals -- --seed 1` prints.
 
 use std::io::Write;
 

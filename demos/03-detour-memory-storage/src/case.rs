@@ -67,7 +67,6 @@ pub(crate) struct Setting {
 }
 
 impl Setting {
-    // ANCHOR: happen
     /// Runs the operation on a new storage and records the result.
     pub(crate) fn run(self) -> Case {
         let storage = (self.storage)();
@@ -86,7 +85,6 @@ impl Setting {
             after,
         }
     }
-    // ANCHOR_END: happen
 }
 
 fn read(storage: &MemoryStorage) -> State {

@@ -13,7 +13,6 @@ use crate::state::State;
 
 type Refusal = StorageError<Infallible>;
 
-// ANCHOR: naive
 /// The whole log, including compacted entries, plus the snapshot and compaction indexes.
 #[derive(Clone, Debug)]
 pub struct Naive {
@@ -22,7 +21,6 @@ pub struct Naive {
     snapshot: Index,
     compacted: Index,
 }
-// ANCHOR_END: naive
 
 impl Default for Naive {
     fn default() -> Self {

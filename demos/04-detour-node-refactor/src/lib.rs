@@ -1,7 +1,7 @@
 //! Chapter 4: one type that owns the engine, the storage and the state machine.
 //!
-//! This is a refactoring: the loop, the tests and the story stay the same. The three values that
-//! chapter 2 passed from function to function are now fields of a [`Node`].
+//! This is a refactoring: the loop and the story stay the same. The three values that chapter 2
+//! passed from function to function are now fields of a [`Node`].
 
 mod node;
 // The exercises use the page's program as a library, so nothing calls its `main`.

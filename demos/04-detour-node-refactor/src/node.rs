@@ -8,7 +8,6 @@ use ch02_single_node_proposals::CommandList;
 use raft_kernel::{ConfChange, Error, MemoryStorage, Payload, Proposed, RawNode, Status};
 
 /// A node with its storage and its state machine.
-// ANCHOR: node
 pub struct Node {
     raft: RawNode<MemoryStorage>,
     storage: MemoryStorage,
@@ -25,10 +24,8 @@ impl Node {
             machine: CommandList::default(),
         })
     }
-    // ANCHOR_END: node
 
     /// Tells the node that one tick has passed.
-    // ANCHOR: inputs
     pub fn tick(&mut self) -> Result<()> {
         Ok(self.raft.tick()?)
     }
@@ -40,7 +37,6 @@ impl Node {
     pub fn propose(&mut self, command: u8) -> std::result::Result<Proposed, Error> {
         self.raft.propose(vec![command])
     }
-    // ANCHOR_END: inputs
 
     /// Proposes a configuration change.
     ///
@@ -57,7 +53,6 @@ impl Node {
     ///
     /// # Errors
     /// If the storage, the engine or the state machine fails. The node must then stop.
-    // ANCHOR: turn
     pub fn turn(&mut self) -> Result<Option<Turn>> {
         if !self.raft.has_ready() {
             return Ok(None);
@@ -85,10 +80,8 @@ impl Node {
         self.raft.advance(ready)?;
         Ok(Some(turn))
     }
-    // ANCHOR_END: turn
 
     /// The state of the engine: role, term, commit index and so on.
-    // ANCHOR: views
     pub fn status(&self) -> Status {
         self.raft.status()
     }
@@ -102,5 +95,4 @@ impl Node {
     pub fn machine(&self) -> &CommandList {
         &self.machine
     }
-    // ANCHOR_END: views
 }

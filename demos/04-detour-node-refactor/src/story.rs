@@ -1,4 +1,4 @@
-//! What `cargo run -p ch04-detour-node-refactor` prints: exactly what chapter 2 prints.
+//! What `cargo run -p ch04-detour-node-refactor -- --seed 1` prints: exactly what chapter 2 prints.
 
 use std::io::Write;
 
@@ -9,7 +9,6 @@ use raft_kernel::Role;
 use crate::Node;
 
 /// Prints how proposed commands become entries and reach the state machine.
-// ANCHOR: story
 pub fn tell(seed: u64, out: &mut dyn Write) -> Result<()> {
     let mut node = Node::start(seed)?;
     settle(&mut node, &mut std::io::sink())?;
@@ -36,7 +35,6 @@ pub fn tell(seed: u64, out: &mut dyn Write) -> Result<()> {
         tell_outcome(command, node.propose(command), out)?;
     }
     settle(&mut node, out)?;
-    // ANCHOR_END: story
 
     let commands = node.machine().commands();
     writeln!(out, "\nThe state machine holds {commands:?}.")?;

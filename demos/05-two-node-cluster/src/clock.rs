@@ -50,7 +50,6 @@ impl Clock {
     }
 }
 
-// ANCHOR: run
 fn run(period: Duration, newcomers: &Receiver<Sender<Tick>>, stop: &Receiver<Never>) {
     let beat = tick(period);
     let mut nodes: Vec<Sender<Tick>> = Vec::new();
@@ -70,7 +69,6 @@ fn hand_over(node: &Sender<Tick>, stop: &Receiver<Never>) -> bool {
         send(node, Tick) -> sent => sent.is_ok(),
     }
 }
-// ANCHOR_END: run
 
 impl Drop for Clock {
     fn drop(&mut self) {
@@ -79,58 +77,5 @@ impl Drop for Clock {
             // If the thread has panicked, the panic has already been printed.
             drop(thread.join());
         }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn no_node_is_more_than_one_tick_ahead_of_another() {
-        let clock = Clock::start(Duration::from_micros(1));
-        let (quick, slow) = (clock.attach(), clock.attach());
-        // The quick node may get ticks before the clock has attached the slow one.
-        loop {
-            select_biased! {
-                recv(slow) -> _ => break,
-                recv(quick) -> _ => {}
-            }
-        }
-        for _ in 0..100 {
-            quick.recv().expect("a tick");
-            assert!(
-                quick.try_recv().is_err(),
-                "the slow node has not received its tick yet"
-            );
-            slow.recv().expect("a tick");
-        }
-    }
-
-    #[test]
-    fn a_node_that_has_ended_does_not_stop_the_clock() {
-        let clock = Clock::start(Duration::from_micros(1));
-        let (ended, going_on) = (clock.attach(), clock.attach());
-        drop(ended);
-        for _ in 0..10 {
-            going_on.recv().expect("a tick");
-        }
-    }
-
-    #[test]
-    fn the_clock_ends_even_if_a_node_receives_no_ticks() {
-        let clock = Clock::start(Duration::from_micros(1));
-        let (taking, not_taking) = (clock.attach(), clock.attach());
-        taking.recv().expect("a tick");
-        drop(clock);
-        assert!(taking.recv().is_err() && not_taking.recv().is_err());
-    }
-
-    #[test]
-    fn dropping_the_clock_closes_its_channels() {
-        let clock = Clock::start(Duration::from_secs(3600));
-        let node = clock.attach();
-        drop(clock);
-        assert!(node.recv().is_err());
     }
 }

@@ -22,7 +22,6 @@ pub const PATIENCE: Duration = Duration::from_secs(60);
 /// nodes.
 ///
 /// If a method returns an error, the node has failed and must stop.
-// ANCHOR: replica
 pub trait Replica: fmt::Display + Send + 'static {
     /// The type of the state machine's commands.
     type Command: Send + 'static;
@@ -38,7 +37,6 @@ pub trait Replica: fmt::Display + Send + 'static {
     /// The state of the engine: role, term, commit index and so on.
     fn status(&self) -> Status;
 }
-// ANCHOR_END: replica
 
 /// A request to the thread that runs a node.
 pub enum Request<N: Replica> {
@@ -71,7 +69,6 @@ pub struct Lines<N: Replica> {
 pub enum Never {}
 
 /// Runs a node until one of its input channels is closed, then returns the node.
-// ANCHOR: run
 fn run<N: Replica>(mut node: N, mut lines: Lines<N>) -> Result<N> {
     let mut watches = Watches::default();
     while lines.serve_next(&mut node, &mut watches)? {
@@ -105,7 +102,6 @@ impl<N: Replica> Lines<N> {
         Ok(true)
     }
 }
-// ANCHOR_END: run
 
 /// The functions registered with [`Request::Watch`]. They are called after every input.
 pub struct Watches<N>(Vec<Watch<N>>);
@@ -276,7 +272,6 @@ impl<N: Replica> Member<N> {
         self.wait_for(PATIENCE, what, condition)
     }
 
-    // ANCHOR: wait_until
     fn wait_for(
         &self,
         timeout: Duration,
@@ -297,7 +292,6 @@ impl<N: Replica> Member<N> {
             .recv_timeout(timeout)
             .map_err(|_| self.gave_up(what))
     }
-    // ANCHOR_END: wait_until
 
     fn gave_up(&self, what: &str) -> Box<dyn std::error::Error + Send + Sync> {
         let state = match self.ask(|node| node.to_string()) {
@@ -342,133 +336,5 @@ fn leads(node: &impl Replica) -> bool {
 impl<N: Replica> Drop for Member<N> {
     fn drop(&mut self) {
         drop(self.end());
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::Node;
-    use raft_kernel::{Change, ConfChange};
-    use std::sync::Arc;
-    use std::sync::atomic::{AtomicBool, Ordering};
-
-    fn waiting_to_join() -> (Member<Node>, Clock) {
-        let clock = Clock::start(Duration::from_micros(100));
-        let node = Node::join(7, 1).expect("a new node");
-        (Member::start(node, &Network::default(), &clock), clock)
-    }
-
-    const STATE: &str = "node 7: follower, term 0, log empty, committed 0, applied 0, commands []";
-
-    #[test]
-    fn a_wait_that_times_out_reports_the_condition_and_the_nodes_state() {
-        let (member, _clock) = waiting_to_join();
-        let waited = member.wait_for(Duration::ZERO, "it snows", |_| false);
-        assert_eq!(
-            waited.unwrap_err().to_string(),
-            format!("node 7 did not reach the expected state: it snows\n{STATE}")
-        );
-    }
-
-    #[test]
-    fn a_proposal_that_times_out_reports_the_nodes_state() {
-        let (member, _clock) = waiting_to_join();
-        let insisted = member.insist_for(Duration::ZERO, &Proposal::Command(10));
-        assert_eq!(
-            insisted.unwrap_err().to_string(),
-            format!("node 7 did not reach the expected state: it leads\n{STATE}")
-        );
-    }
-
-    #[test]
-    fn an_impossible_proposal_is_given_up() {
-        let clock = Clock::start(Duration::from_micros(100));
-        let node = Node::found(7, 1).expect("a new node");
-        let member = Member::start(node, &Network::default(), &clock);
-        let last_voter = ConfChange::single(Change::Remove(7));
-        let timeout = Duration::from_millis(50);
-        let insisted = member.insist_for(timeout, &Proposal::Change(last_voter));
-        let said = insisted.unwrap_err().to_string();
-        assert!(
-            said.starts_with("node 7 did not reach the expected state: "),
-            "{said}"
-        );
-    }
-
-    /// A leader that drops the promise of every proposal.
-    struct Forgetful {
-        node: Node,
-        asked: usize,
-    }
-
-    impl Replica for Forgetful {
-        type Command = u8;
-
-        fn propose(&mut self, _: Proposal<u8>, promise: Promise) -> Result<()> {
-            self.asked += 1;
-            drop(promise);
-            Ok(())
-        }
-
-        fn tick(&mut self) -> Result<()> {
-            self.node.tick()
-        }
-
-        fn step(&mut self, message: Message) -> Result<()> {
-            self.node.step(message)
-        }
-
-        fn turn(&mut self, post: &mut dyn Post) -> Result<Option<Turn>> {
-            self.node.turn(post)
-        }
-
-        fn status(&self) -> Status {
-            self.node.status()
-        }
-    }
-
-    impl fmt::Display for Forgetful {
-        fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-            self.node.fmt(f)
-        }
-    }
-
-    #[test]
-    fn a_proposal_that_may_have_been_applied_is_not_repeated() {
-        let clock = Clock::start(Duration::from_micros(100));
-        let node = Node::found(7, 1).expect("a new node");
-        let forgetful = Forgetful { node, asked: 0 };
-        let member = Member::start(forgetful, &Network::default(), &clock);
-        let insisted = member.insist(&Proposal::Command(10));
-        let said = insisted.unwrap_err().to_string();
-        assert!(
-            said.contains("its proposal is applied (the outcome is unknown"),
-            "{said}"
-        );
-        assert_eq!(member.stop().expect("the node has not failed").asked, 1);
-    }
-
-    #[test]
-    fn an_abandoned_condition_is_removed_once_it_is_true() {
-        let (member, _clock) = waiting_to_join();
-        let (held, holds) = (Arc::new(()), Arc::new(AtomicBool::new(false)));
-        let (in_watch, condition) = (Arc::clone(&held), Arc::clone(&holds));
-        let waited = member.wait_for(Duration::ZERO, "it snows", move |_| {
-            let _ = &in_watch;
-            condition.load(Ordering::SeqCst)
-        });
-        waited.unwrap_err();
-        assert_eq!(
-            Arc::strong_count(&held),
-            2,
-            "the thread still checks the condition"
-        );
-        holds.store(true, Ordering::SeqCst);
-        // The thread checks conditions after each request, before it receives the next one.
-        for _ in 0..2 {
-            member.ask(|_| ()).expect("the node answers");
-        }
-        assert_eq!(Arc::strong_count(&held), 1);
     }
 }

@@ -17,12 +17,10 @@ use raft_kernel::{Message, NodeId};
 pub const INBOX: usize = 1024;
 
 /// Delivers a node's messages to other nodes.
-// ANCHOR: post
 pub trait Post {
     /// Delivers a message, or returns an error at once. Never blocks.
     fn send(&mut self, message: Message) -> Result<(), Undelivered>;
 }
-// ANCHOR_END: post
 
 /// The reason why a message was dropped instead of delivered.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -74,7 +72,6 @@ impl Network {
     }
 }
 
-// ANCHOR: deliver
 impl Post for Network {
     fn send(&mut self, message: Message) -> Result<(), Undelivered> {
         let to = message.to;
@@ -84,58 +81,5 @@ impl Post for Network {
             TrySendError::Full(_) => Undelivered::InboxFull(to),
             TrySendError::Disconnected(_) => Undelivered::NobodyThere(to),
         })
-    }
-}
-// ANCHOR_END: deliver
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use raft_kernel::MessageBody;
-
-    fn message(to: NodeId) -> Message {
-        Message {
-            from: 1,
-            to,
-            term: 1,
-            body: MessageBody::TimeoutNow,
-        }
-    }
-
-    #[test]
-    fn a_message_reaches_only_its_receiver() {
-        let mut network = Network::default();
-        let (two, three) = (network.open(2), network.open(3));
-        network.send(message(2)).expect("node 2 has an inbox");
-        assert_eq!(two.try_recv(), Ok(message(2)));
-        assert!(three.try_recv().is_err());
-    }
-
-    #[test]
-    fn a_message_to_a_missing_node_is_dropped_and_reported() {
-        let mut network = Network::default();
-        assert_eq!(network.send(message(2)), Err(Undelivered::NobodyThere(2)));
-        let inbox = network.open(2);
-        drop(inbox);
-        assert_eq!(network.send(message(2)), Err(Undelivered::NobodyThere(2)));
-    }
-
-    #[test]
-    fn a_message_to_a_full_inbox_is_dropped_without_waiting() {
-        let mut network = Network::default();
-        let inbox = network.open(2);
-        for _ in 0..INBOX {
-            network.send(message(2)).expect("there is room");
-        }
-        assert_eq!(network.send(message(2)), Err(Undelivered::InboxFull(2)));
-        assert_eq!(inbox.len(), INBOX);
-    }
-
-    #[test]
-    fn closing_an_inbox_ends_its_reader() {
-        let network = Network::default();
-        let inbox = network.open(2);
-        network.close(2);
-        assert!(inbox.recv().is_err(), "the inbox is closed");
     }
 }

@@ -13,7 +13,6 @@ use crate::narration::write_status;
 use crate::{Post, Promise, Proposal, Proposals, Replica};
 
 /// A node with its storage, its state machine and its pending proposals.
-// ANCHOR: node
 pub struct Node {
     raft: RawNode<MemoryStorage>,
     storage: MemoryStorage,
@@ -40,7 +39,6 @@ impl Node {
             proposals: Proposals::default(),
         })
     }
-    // ANCHOR_END: node
 
     /// The node's storage. Use it only for reading: a write would bypass the loop.
     pub fn storage(&self) -> &MemoryStorage {
@@ -54,7 +52,6 @@ impl Node {
 }
 
 /// The settings of a node in a cluster of several nodes.
-// ANCHOR: config
 pub fn config(id: NodeId, seed: u64) -> Config {
     Config {
         seed,
@@ -65,21 +62,18 @@ pub fn config(id: NodeId, seed: u64) -> Config {
         ..Config::new(id)
     }
 }
-// ANCHOR_END: config
 
 /// Passes a message from another node to the engine. An invalid message is ignored: the sender is
 /// at fault, so this node has no reason to stop.
 ///
 /// # Errors
 /// If the engine fails. The node must then stop.
-// ANCHOR: step
 pub fn step(raft: &mut RawNode<MemoryStorage>, message: Message) -> Result<()> {
     match raft.step(message) {
         Err(error) if error.is_fatal() => Err(error.into()),
         _ => Ok(()),
     }
 }
-// ANCHOR_END: step
 
 impl Replica for Node {
     type Command = u8;
@@ -97,7 +91,6 @@ impl Replica for Node {
         Ok(self.proposals.propose(&mut self.raft, proposal, promise)?)
     }
 
-    // ANCHOR: turn
     fn turn(&mut self, post: &mut dyn Post) -> Result<Option<Turn>> {
         if !self.raft.has_ready() {
             return Ok(None);
@@ -134,7 +127,6 @@ impl Replica for Node {
         self.raft.advance(ready)?;
         Ok(Some(turn))
     }
-    // ANCHOR_END: turn
 
     fn status(&self) -> Status {
         self.raft.status()

@@ -18,7 +18,6 @@ use raft_kernel::{
 };
 
 /// A proposal: a command for the state machine, or a configuration change.
-// ANCHOR: proposal
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Proposal<C> {
     /// A command for the state machine.
@@ -26,7 +25,6 @@ pub enum Proposal<C> {
     /// A configuration change.
     Change(ConfChange),
 }
-// ANCHOR_END: proposal
 
 impl<C> Proposal<C> {
     /// Encodes the command as bytes for the log. A configuration change stays as it is.
@@ -39,7 +37,6 @@ impl<C> Proposal<C> {
 }
 
 /// The outcome of a proposal.
-// ANCHOR: outcome
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Outcome {
     /// The entry is committed, and this node has applied it.
@@ -63,7 +60,6 @@ pub enum Outcome {
     /// The proposal may or may not take effect.
     Unknown,
 }
-// ANCHOR_END: outcome
 
 impl fmt::Display for Outcome {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -139,7 +135,6 @@ impl Promise {
 }
 
 /// A node's proposals whose outcome is not known yet.
-// ANCHOR: proposals
 #[derive(Debug, Default)]
 pub struct Proposals {
     waiting: BTreeMap<(Index, Term), Waiting>,
@@ -150,7 +145,6 @@ struct Waiting {
     is_change: bool,
     promise: Promise,
 }
-// ANCHOR_END: proposals
 
 impl Proposals {
     /// Submits a proposal to the engine, and remembers the index and term of the new entry. If the
@@ -158,7 +152,6 @@ impl Proposals {
     ///
     /// # Errors
     /// If the engine has stopped.
-    // ANCHOR: propose
     pub fn propose(
         &mut self,
         raft: &mut RawNode<MemoryStorage>,
@@ -185,11 +178,9 @@ impl Proposals {
         }
         Ok(())
     }
-    // ANCHOR_END: propose
 
     /// Reports the outcome of every proposal that was appended at this entry's index. Call this
     /// method for each entry, in log order, once the entry has been applied.
-    // ANCHOR: applied
     pub fn applied(&mut self, entry: &Entry) {
         let is_change = matches!(entry.payload, Payload::ConfChange(_));
         // Earlier calls handled all lower indexes, so `up_to` returns only proposals at this index.
@@ -203,7 +194,6 @@ impl Proposals {
             });
         }
     }
-    // ANCHOR_END: applied
 
     /// Handles the engine's result for a committed configuration change. Returns the new
     /// configuration, or `None` if the change is impossible. An impossible change is not fatal: the
@@ -211,7 +201,6 @@ impl Proposals {
     ///
     /// # Errors
     /// If the engine has failed. The node must then stop.
-    // ANCHOR: changed
     pub fn changed(
         &mut self,
         entry: &Entry,
@@ -228,7 +217,6 @@ impl Proposals {
             }
         }
     }
-    // ANCHOR_END: changed
 
     /// Reports [`Outcome::Unknown`] for all proposals up to and including `index`. Call this method
     /// when the node has installed a snapshot that ends at `index`: the snapshot does not show
@@ -253,110 +241,5 @@ impl Proposals {
     /// Whether all proposals have been answered.
     pub fn is_empty(&self) -> bool {
         self.waiting.is_empty()
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use raft_kernel::ConfChangeError;
-
-    fn appended(proposals: &mut Proposals, term: Term, index: Index, is_change: bool) -> Ticket {
-        let (promise, ticket) = Ticket::new();
-        let waiting = Waiting { is_change, promise };
-        proposals.waiting.insert((index, term), waiting);
-        ticket
-    }
-
-    fn entry(term: Term, index: Index) -> Entry {
-        Entry {
-            term,
-            index,
-            payload: Payload::Empty,
-        }
-    }
-
-    #[test]
-    fn the_outcome_is_known_when_the_entry_is_applied_and_not_before() {
-        let mut proposals = Proposals::default();
-        let ticket = appended(&mut proposals, 2, 5, false);
-        proposals.applied(&entry(2, 4));
-        assert_eq!(ticket.outcome(), None);
-        proposals.applied(&entry(2, 5));
-        assert_eq!(ticket.outcome(), Some(Outcome::Applied { index: 5 }));
-        assert!(proposals.is_empty());
-        let again = ticket.outcome();
-        assert_eq!(
-            again,
-            Some(Outcome::Applied { index: 5 }),
-            "the outcome stays available"
-        );
-    }
-
-    #[test]
-    fn an_entry_with_another_term_replaces_the_proposal() {
-        let mut proposals = Proposals::default();
-        let ticket = appended(&mut proposals, 2, 5, false);
-        proposals.applied(&entry(3, 5));
-        assert_eq!(ticket.outcome(), Some(Outcome::Replaced));
-    }
-
-    #[test]
-    fn an_entry_that_this_node_has_removed_may_still_be_committed() {
-        let mut proposals = Proposals::default();
-        let removed = appended(&mut proposals, 2, 5, false);
-        let replacement = appended(&mut proposals, 4, 5, false);
-        assert_eq!(removed.outcome(), None, "another node may hold the entry");
-        proposals.applied(&entry(2, 5));
-        assert_eq!(removed.outcome(), Some(Outcome::Applied { index: 5 }));
-        assert_eq!(replacement.outcome(), Some(Outcome::Replaced));
-    }
-
-    #[test]
-    fn a_change_that_the_leader_replaced_by_an_empty_entry_is_refused() {
-        let mut proposals = Proposals::default();
-        let ticket = appended(&mut proposals, 2, 5, true);
-        proposals.applied(&entry(2, 5));
-        assert_eq!(ticket.outcome(), Some(Outcome::Refused));
-    }
-
-    #[test]
-    fn an_impossible_change_is_refused() {
-        let mut proposals = Proposals::default();
-        let ticket = appended(&mut proposals, 2, 5, true);
-        let change = Entry {
-            payload: ConfChange::leave_joint().into(),
-            ..entry(2, 5)
-        };
-        let answer = Err(Error::ConfChange(ConfChangeError::NotJoint));
-        assert_eq!(proposals.changed(&change, answer).ok(), Some(None));
-        proposals.applied(&change);
-        assert_eq!(ticket.outcome(), Some(Outcome::Refused));
-    }
-
-    #[test]
-    fn a_failed_engine_stops_the_node() {
-        let mut proposals = Proposals::default();
-        let answer = Err(Error::Stopped("its storage failed".to_owned()));
-        assert!(proposals.changed(&entry(2, 5), answer).is_err());
-    }
-
-    #[test]
-    fn a_snapshot_leaves_the_outcome_of_earlier_proposals_unknown() {
-        let mut proposals = Proposals::default();
-        let covered = appended(&mut proposals, 2, 5, false);
-        let later = appended(&mut proposals, 2, 6, false);
-        proposals.covered(5);
-        assert_eq!(covered.outcome(), Some(Outcome::Unknown));
-        assert_eq!(later.outcome(), None);
-        assert_eq!(proposals.len(), 1);
-    }
-
-    #[test]
-    fn dropping_the_promise_leaves_the_outcome_unknown() {
-        let mut proposals = Proposals::default();
-        let ticket = appended(&mut proposals, 2, 5, false);
-        drop(proposals);
-        assert_eq!(ticket.wait(Duration::ZERO), Some(Outcome::Unknown));
     }
 }

@@ -1,5 +1,5 @@
-//! What `cargo run -p ch05-two-node-cluster` prints: a second node joins the first. The nodes are
-//! driven by hand in the first run, and by threads in the second.
+//! What `cargo run -p ch05-two-node-cluster -- --seed 1` prints: a second node joins the first. The
+//! nodes are driven by hand in the first run, and by threads in the second.
 
 use std::io::Write;
 use std::time::Duration;
@@ -24,7 +24,6 @@ fn add_voter(id: NodeId) -> Proposal<u8> {
     Proposal::Change(ConfChange::single(Change::AddVoter(id)))
 }
 
-// ANCHOR: by_hand
 fn by_hand(seed: u64, out: &mut dyn Write) -> Result<()> {
     writeln!(out, "By hand: two nodes, one message at a time.\n")?;
     let mut cluster = ByHand::default();
@@ -50,7 +49,6 @@ fn by_hand(seed: u64, out: &mut dyn Write) -> Result<()> {
     writeln!(out, "\nPropose to node 1: command 40.")?;
     waiting = Some(cluster.propose(1, Proposal::Command(40))?);
     deliver_all(&mut cluster, &mut waiting, out)?;
-    // ANCHOR_END: by_hand
 
     writeln!(out, "\nNode 2 goes offline. Propose to node 1: command 50.")?;
     let offline = cluster.remove(2).ok_or("there is no node 2")?;
@@ -68,7 +66,6 @@ fn by_hand(seed: u64, out: &mut dyn Write) -> Result<()> {
 
 /// Delivers messages until there are none left. Prints each message and the resulting state of its
 /// receiver. Also prints the proposal's outcome as soon as it is known.
-// ANCHOR: deliver_all
 fn deliver_all(
     cluster: &mut ByHand<Node>,
     waiting: &mut Option<Ticket>,
@@ -86,7 +83,6 @@ fn deliver_all(
     }
     Ok(())
 }
-// ANCHOR_END: deliver_all
 
 /// Prints the outcome of a proposal once it is known, and drops the ticket.
 fn tell_answer(waiting: &mut Option<Ticket>, out: &mut dyn Write) -> Result<()> {
@@ -97,7 +93,6 @@ fn tell_answer(waiting: &mut Option<Ticket>, out: &mut dyn Write) -> Result<()> 
     Ok(())
 }
 
-// ANCHOR: with_threads
 fn with_threads(seed: u64, out: &mut dyn Write) -> Result<()> {
     writeln!(
         out,
@@ -125,7 +120,6 @@ fn with_threads(seed: u64, out: &mut dyn Write) -> Result<()> {
     let index = one.insist(&Proposal::Command(40))?;
     writeln!(out, "Node 1: 40 is applied as entry {index}.")?;
     two.wait_until("it has 40", move |node| node.status().applied >= index)?;
-    // ANCHOR_END: with_threads
 
     for member in [one, two] {
         let (id, node) = (member.id(), member.stop()?);

@@ -6,7 +6,6 @@ use std::fmt;
 use ch02_single_node_proposals::{CommandList, NotACommand};
 
 /// A deterministic state machine: the same commands in the same order lead to the same state.
-// ANCHOR: state_machine
 pub trait StateMachine: Default + fmt::Display + Send + 'static {
     /// A command that clients can propose.
     type Command: Send + 'static;
@@ -22,9 +21,7 @@ pub trait StateMachine: Default + fmt::Display + Send + 'static {
     /// Rebuilds a state machine from the bytes that `snapshot` returned.
     fn restore(snapshot: &[u8]) -> Result<Self, Self::Error>;
 }
-// ANCHOR_END: state_machine
 
-// ANCHOR: command_list
 impl StateMachine for CommandList {
     type Command = u8;
     type Error = NotACommand;
@@ -49,4 +46,3 @@ impl StateMachine for CommandList {
         Ok(machine)
     }
 }
-// ANCHOR_END: command_list

@@ -18,7 +18,6 @@ use raft_kernel::{
 use crate::StateMachine;
 
 /// A node: the engine, its storage and a state machine.
-// ANCHOR: node
 pub struct Node<M> {
     raft: RawNode<MemoryStorage>,
     storage: MemoryStorage,
@@ -41,14 +40,12 @@ impl<M: StateMachine> Node<M> {
     pub fn join(id: NodeId, seed: u64) -> Result<Self> {
         Node::start(id, seed, MemoryStorage::new())
     }
-    // ANCHOR_END: node
 
     /// Starts a node from its storage. The state machine begins with the stored snapshot;
     /// the entries after it are applied again once the node knows that they are committed.
     ///
     /// # Errors
     /// Fails if the state machine cannot read the snapshot.
-    // ANCHOR: start
     pub fn start(id: NodeId, seed: u64, storage: MemoryStorage) -> Result<Self> {
         let snapshot = storage.snapshot()?;
         let machine = if snapshot.is_empty() {
@@ -64,12 +61,10 @@ impl<M: StateMachine> Node<M> {
             proposals: Proposals::default(),
         })
     }
-    // ANCHOR_END: start
 
     /// Takes a snapshot up to the last applied entry, and discards the entries that the snapshot
     /// covers. Does nothing if the latest snapshot is still up to date. Returns the index of the
     /// last applied entry.
-    // ANCHOR: compact
     pub fn compact(&mut self) -> Result<Index> {
         let applied = self.raft.status().applied;
         if applied > self.storage.snapshot()?.index {
@@ -79,10 +74,8 @@ impl<M: StateMachine> Node<M> {
         }
         Ok(applied)
     }
-    // ANCHOR_END: compact
 
     /// Replaces the log and the state machine with a snapshot from the leader.
-    // ANCHOR: install
     fn install(&mut self, snapshot: &Snapshot) -> Result<()> {
         // Restore before storing: invalid bytes must not replace a valid log.
         let machine = M::restore(&snapshot.data)?;
@@ -92,7 +85,6 @@ impl<M: StateMachine> Node<M> {
         self.proposals.covered(snapshot.index);
         Ok(())
     }
-    // ANCHOR_END: install
 
     /// The node's storage, which survives a restart.
     pub fn storage(&self) -> &MemoryStorage {
@@ -126,7 +118,6 @@ impl<M: StateMachine> Replica for Node<M> {
         Ok(self.proposals.propose(&mut self.raft, proposal, promise)?)
     }
 
-    // ANCHOR: turn
     fn turn(&mut self, post: &mut dyn Post) -> Result<Option<Turn>> {
         if !self.raft.has_ready() {
             return Ok(None);
@@ -166,7 +157,6 @@ impl<M: StateMachine> Replica for Node<M> {
         self.raft.advance(ready)?;
         Ok(Some(turn))
     }
-    // ANCHOR_END: turn
 
     fn status(&self) -> Status {
         self.raft.status()
@@ -177,7 +167,6 @@ impl<M: StateMachine> Replica for Node<M> {
 ///
 /// A snapshot counts as delivered once it is in the receiver's inbox. If the snapshot is lost after
 /// that, the receiver rejects the entries that come next, and the engine sends another snapshot.
-// ANCHOR: send
 pub fn send(raft: &mut RawNode<MemoryStorage>, post: &mut dyn Post, message: Message) {
     let to = message.to;
     let is_snapshot = matches!(message.body, MessageBody::InstallSnapshot { .. });
@@ -195,7 +184,6 @@ pub fn send(raft: &mut RawNode<MemoryStorage>, post: &mut dyn Post, message: Mes
         );
     }
 }
-// ANCHOR_END: send
 
 /// Writes the node's status in one line. With `{:#}`, the state machine gets its own line.
 impl<M: StateMachine> fmt::Display for Node<M> {

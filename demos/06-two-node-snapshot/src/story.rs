@@ -1,4 +1,4 @@
-//! What `cargo run -p ch06-two-node-snapshot` prints.
+//! What `cargo run -p ch06-two-node-snapshot -- --seed 1` prints.
 //!
 //! In all parts but the last, one thread delivers the messages, so their order is the same in every
 //! run. The last part has a thread for each node and prints only the results that the program has
@@ -35,7 +35,6 @@ pub fn tell(seed: u64, out: &mut dyn Write) -> Result<()> {
 }
 
 /// Node 1 becomes the leader, applies commands, compacts its log, and applies more commands.
-// ANCHOR: compact
 fn compact(seed: u64, out: &mut dyn Write) -> Result<Nodes> {
     let mut nodes = Nodes::default();
     nodes.add(Node::found(1, &[1], seed)?);
@@ -66,10 +65,8 @@ fn compact(seed: u64, out: &mut dyn Write) -> Result<Nodes> {
     writeln!(out, "  {:#}", nodes.node(1))?;
     Ok(nodes)
 }
-// ANCHOR_END: compact
 
 /// Node 2 joins, one message at a time.
-// ANCHOR: join
 fn join(mut nodes: Nodes, seed: u64, out: &mut dyn Write) -> Result<()> {
     writeln!(out, "\nNode 2 joins. The nodes exchange these messages:")?;
     nodes.add(Node::join(2, seed)?);
@@ -81,10 +78,8 @@ fn join(mut nodes: Nodes, seed: u64, out: &mut dyn Write) -> Result<()> {
     writeln!(out, "  {:#}", nodes.node(2))?;
     Ok(())
 }
-// ANCHOR_END: join
 
 /// Repeats the join in a new cluster. This time, the first snapshot is lost in transit.
-// ANCHOR: lose
 fn lose(seed: u64, out: &mut dyn Write) -> Result<()> {
     writeln!(
         out,
@@ -108,10 +103,8 @@ fn lose(seed: u64, out: &mut dyn Write) -> Result<()> {
     writeln!(out, "  {:#}", nodes.node(2))?;
     Ok(())
 }
-// ANCHOR_END: lose
 
 /// Repeats the compaction and the join in a new cluster, with a thread for each node.
-// ANCHOR: with_threads
 pub fn tell_threads(seed: u64, out: &mut dyn Write) -> Result<()> {
     writeln!(out, "With a thread for each node:")?;
     let (network, clock) = (Network::default(), Clock::start(TICK));
@@ -147,7 +140,6 @@ pub fn tell_threads(seed: u64, out: &mut dyn Write) -> Result<()> {
     writeln!(out, "  node 2: {}", two.machine())?;
     Ok(())
 }
-// ANCHOR_END: with_threads
 
 fn add_node_2() -> ConfChange {
     ConfChange::single(Change::AddVoter(2))

@@ -12,7 +12,6 @@ use raft_kernel::{Message, Status, Storage};
 
 /// Chapter 6's node, which now compacts its log when it has applied `every` entries since its last
 /// snapshot.
-// ANCHOR: paced
 pub struct Paced<M> {
     node: Node<M>,
     /// The node compacts its log once it has applied at least this many entries since its latest
@@ -32,7 +31,6 @@ impl<M: StateMachine> Paced<M> {
         }
         Ok(Paced { node, every })
     }
-    // ANCHOR_END: paced
 
     /// The node of chapter 6, for reading its state.
     pub fn node(&self) -> &Node<M> {
@@ -48,7 +46,6 @@ impl<M: StateMachine> Paced<M> {
 impl<M: StateMachine> Replica for Paced<M> {
     type Command = M::Command;
 
-    // ANCHOR: turn
     fn turn(&mut self, post: &mut dyn Post) -> Result<Option<Turn>> {
         let turn = self.node.turn(post)?;
         if let Some(applied) = turn.as_ref().and_then(|turn| turn.committed.last()) {
@@ -60,7 +57,6 @@ impl<M: StateMachine> Replica for Paced<M> {
         }
         Ok(turn)
     }
-    // ANCHOR_END: turn
 
     fn tick(&mut self) -> Result<()> {
         self.node.tick()

@@ -14,7 +14,6 @@ use raft_kernel::{Index, NodeId};
 pub const WINDOW: usize = 256;
 
 /// The outcomes of all commands that were proposed through a [`Pipeline`].
-// ANCHOR: answers
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Answers {
     /// The number of commands that were applied.
@@ -27,10 +26,8 @@ pub struct Answers {
     /// The highest index of an accepted command.
     pub last: Index,
 }
-// ANCHOR_END: answers
 
 /// Proposes commands to members of a cluster, and calls `accepted` for each applied command.
-// ANCHOR: pipeline
 pub struct Pipeline<'a, N: Replica, F> {
     members: &'a [&'a Member<N>],
     accepted: F,
@@ -46,7 +43,6 @@ struct Asked<C> {
     to: NodeId,
     ticket: Ticket,
 }
-// ANCHOR_END: pipeline
 
 impl<'a, N, F> Pipeline<'a, N, F>
 where
@@ -69,7 +65,6 @@ where
     /// # Errors
     /// Fails if there is no such member, or if a command is not accepted within [`PATIENCE`]. An
     /// unknown outcome is not an error.
-    // ANCHOR: propose
     pub fn propose(&mut self, to: NodeId, command: N::Command) -> Result<()> {
         while self.unanswered.len() >= WINDOW {
             self.read_oldest()?;
@@ -88,7 +83,6 @@ where
         });
         Ok(())
     }
-    // ANCHOR_END: propose
 
     /// Waits for all remaining answers, and returns the outcomes of all commands.
     ///
@@ -101,7 +95,6 @@ where
         Ok(self.answers)
     }
 
-    // ANCHOR: read_oldest
     fn read_oldest(&mut self) -> Result<()> {
         let Some(asked) = self.unanswered.pop_front() else {
             return Ok(());
@@ -138,7 +131,6 @@ where
             None => Err(self.gave_up()),
         }
     }
-    // ANCHOR_END: read_oldest
 
     fn retry(&mut self, to: NodeId, asked: Asked<N::Command>) -> Result<()> {
         if asked.since.elapsed() > PATIENCE {

@@ -1,4 +1,4 @@
-//! What `cargo run -p ch07-detour-change-state-machine` prints.
+//! What `cargo run -p ch07-detour-change-state-machine -- --seed 1` prints.
 //!
 //! In all but the last part of the story, one thread delivers the messages in an order that depends
 //! only on the seed. The last part has a thread for each node and prints only what is the same in
@@ -55,7 +55,6 @@ fn compare_snapshots(out: &mut dyn Write) -> Result<()> {
 }
 
 /// The size of a snapshot in bytes after a command was applied a thousand times.
-// ANCHOR: snapshot_of
 fn snapshot_size<M: StateMachine>(command: &M::Command) -> Result<usize> {
     let mut machine = M::default();
     let command = M::encode(command);
@@ -64,10 +63,8 @@ fn snapshot_size<M: StateMachine>(command: &M::Command) -> Result<usize> {
     }
     Ok(machine.snapshot().len())
 }
-// ANCHOR_END: snapshot_of
 
 /// Two nodes apply the same entries, but compact their logs at different indexes.
-// ANCHOR: two_paces
 fn two_paces(seed: u64, out: &mut dyn Write) -> Result<()> {
     writeln!(
         out,
@@ -89,7 +86,6 @@ fn two_paces(seed: u64, out: &mut dyn Write) -> Result<()> {
     }
     Ok(())
 }
-// ANCHOR_END: two_paces
 
 /// Compares four compaction intervals: how long the log grows, and how many snapshots are sent.
 fn price_of_a_pace(seed: u64, out: &mut dyn Write) -> Result<()> {
@@ -112,7 +108,6 @@ struct Price {
     snapshots: usize,
 }
 
-// ANCHOR: price
 fn price(seed: u64, pace: u64) -> Result<Price> {
     let mut random = StdRng::seed_from_u64(seed);
     let mut nodes = leading(seed, &[(1, pace), (2, pace), (3, pace)])?;
@@ -135,10 +130,8 @@ fn price(seed: u64, pace: u64) -> Result<Price> {
     }
     Ok(Price { longest, snapshots })
 }
-// ANCHOR_END: price
 
 /// Runs a thread for each node. Two nodes add ten thousand numbers, and a third node joins.
-// ANCHOR: in_volume
 pub fn tell_threads(seed: u64, out: &mut dyn Write) -> Result<()> {
     let mut random = StdRng::seed_from_u64(seed);
     let (network, clock) = (Network::default(), Clock::start(TICK));
@@ -165,7 +158,6 @@ pub fn tell_threads(seed: u64, out: &mut dyn Write) -> Result<()> {
         pipeline.propose(to, number)?;
     }
     let answers = pipeline.finish()?;
-    // ANCHOR_END: in_volume
 
     tell_answers(&answers, count, out)?;
     let last = match joins.wait(PATIENCE) {

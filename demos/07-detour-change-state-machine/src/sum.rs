@@ -8,7 +8,6 @@ use std::fmt;
 use ch06_two_node_snapshot::StateMachine;
 
 /// The sum of all committed commands.
-// ANCHOR: sum
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Sum(u64);
 
@@ -34,7 +33,6 @@ impl StateMachine for Sum {
         Ok(Sum(number(snapshot)?))
     }
 }
-// ANCHOR_END: sum
 
 impl Sum {
     /// The sum of all commands applied so far, modulo 2^64.

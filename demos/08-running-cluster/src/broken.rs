@@ -20,7 +20,6 @@ use crate::Simulated;
 use crate::runs::{Run, run};
 
 /// A defect of a node. The default methods leave the behaviour unchanged.
-// ANCHOR: defect
 pub trait Defect: Send + 'static {
     /// Returns what is left of the storage after a crash.
     fn left(storage: MemoryStorage) -> MemoryStorage {
@@ -53,7 +52,6 @@ pub struct Broken<D> {
     node: Paced<Sum>,
     defect: PhantomData<D>,
 }
-// ANCHOR_END: defect
 
 /// A description of each defect, and the function that runs a cluster of nodes with that defect.
 pub const ALL: [(&str, Run); 8] = [
@@ -116,7 +114,6 @@ impl Post for TooEarly<'_> {
 // Defects that lose stored data in a crash.
 
 /// The node loses its vote in a crash, so it may vote twice in a term.
-// ANCHOR: forgets
 pub struct ForgetsItsVote;
 
 impl Defect for ForgetsItsVote {
@@ -126,7 +123,6 @@ impl Defect for ForgetsItsVote {
         storage
     }
 }
-// ANCHOR_END: forgets
 
 /// The node loses its whole storage in a crash.
 pub struct ForgetsEverything;

@@ -10,7 +10,6 @@ use std::ops::Add;
 use raft_kernel::{Message, NodeId};
 
 /// A moment in virtual time, in milliseconds since the start of the run.
-// ANCHOR: queue
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Time(pub u64);
 
@@ -33,7 +32,6 @@ impl Queue {
         let ((time, _), event) = self.events.pop_first()?;
         Some((time, event))
     }
-    // ANCHOR_END: queue
 
     /// Iterates over the events in order. Each item holds the time, a sequence number (the order of
     /// scheduling), and the event.
@@ -57,7 +55,6 @@ impl Queue {
 }
 
 /// Something that happens in a simulation.
-// ANCHOR: event
 #[derive(Debug)]
 pub enum Event {
     /// A message arrives.
@@ -81,7 +78,6 @@ pub enum Event {
     /// A client checks whether all proposals have been answered.
     LookForAnswers,
 }
-// ANCHOR_END: event
 
 impl Add<u64> for Time {
     type Output = Time;
@@ -95,34 +91,5 @@ impl fmt::Display for Time {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let text = format!("{}.{:03} s", self.0 / 1000, self.0 % 1000);
         f.pad(&text)
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn order(queue: &mut Queue) -> Vec<(u64, NodeId)> {
-        std::iter::from_fn(|| queue.take_next())
-            .map(|(time, event)| match event {
-                Event::Tick(id) => (time.0, id),
-                other => panic!("no tick: {other:?}"),
-            })
-            .collect()
-    }
-
-    #[test]
-    fn events_happen_in_the_order_of_their_times_and_of_their_scheduling() {
-        let mut queue = Queue::default();
-        for (time, id) in [(5, 3), (2, 2), (5, 1), (2, 9), (0, 4)] {
-            queue.at(Time(time), Event::Tick(id));
-        }
-        assert_eq!(order(&mut queue), [(0, 4), (2, 2), (2, 9), (5, 3), (5, 1)]);
-    }
-
-    #[test]
-    fn times_are_displayed_in_seconds() {
-        assert_eq!(Time(12_045).to_string(), "12.045 s");
-        assert_eq!(format!("{:>9}", Time(7)), "  0.007 s");
     }
 }

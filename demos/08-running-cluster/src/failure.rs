@@ -6,7 +6,6 @@ use std::fmt;
 use crate::{Setting, Time, Violation};
 
 /// A run that failed, with everything that is needed to investigate it.
-// ANCHOR: failure
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Failure {
     /// The violated property.
@@ -22,7 +21,6 @@ pub struct Failure {
     /// The command that replays the run.
     pub replay: String,
 }
-// ANCHOR_END: failure
 
 impl Failure {
     /// Creates a report without the time, the steps and the states of the nodes. The caller adds

@@ -14,7 +14,6 @@ use raft_kernel::{Message, MessageBody, NodeId};
 use crate::{Chance, Random, Time};
 
 /// The current probability of each kind of network fault.
-// ANCHOR: weather
 #[derive(Clone, Copy, Debug)]
 pub struct Weather {
     /// The probability that a message is lost.
@@ -49,10 +48,8 @@ impl Weather {
         }
     }
 }
-// ANCHOR_END: weather
 
 /// A simulated network between the nodes.
-// ANCHOR: network
 #[derive(Debug)]
 pub struct Network {
     /// The current probability of each kind of fault.
@@ -69,9 +66,7 @@ pub struct Network {
     random: Random,
     watched: Option<Vec<(Message, Fate)>>,
 }
-// ANCHOR_END: network
 
-// ANCHOR: deliver
 impl Post for Network {
     fn send(&mut self, message: Message) -> Result<(), Undelivered> {
         let to = message.to;
@@ -90,7 +85,6 @@ impl Post for Network {
         Ok(())
     }
 }
-// ANCHOR_END: deliver
 
 impl Network {
     /// Creates a network with these faults. `seed` determines which messages are affected.
@@ -131,7 +125,6 @@ impl Network {
         }
     }
 
-    // ANCHOR: fate
     fn fate(&mut self, message: &Message) -> Fate {
         let weather = self.weather;
         if self.down.contains(&message.to) {
@@ -156,7 +149,6 @@ impl Network {
         let takes = self.random.between(if lingers { LONG } else { USUAL });
         self.arrivals.push((self.now + takes, message));
     }
-    // ANCHOR_END: fate
 }
 
 /// What the network does with a message.
@@ -187,7 +179,6 @@ impl fmt::Display for Fate {
 }
 
 /// A network partition: a set of connections that are cut.
-// ANCHOR: cut
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Cut {
     /// This node is separated from all others.
@@ -211,7 +202,6 @@ impl Cut {
         }
     }
 }
-// ANCHOR_END: cut
 
 impl fmt::Display for Cut {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {

@@ -11,7 +11,6 @@ use rand::rngs::Xoshiro256PlusPlus;
 use rand::{RngExt, SeedableRng};
 
 /// A pseudorandom number generator: the same seed always produces the same numbers.
-// ANCHOR: random
 #[derive(Debug)]
 pub struct Random(Xoshiro256PlusPlus);
 
@@ -31,7 +30,6 @@ impl Random {
         self.0.random_bool(chance.0)
     }
 }
-// ANCHOR_END: random
 
 /// A probability, from 0 (never) to 1 (always).
 #[derive(Clone, Copy, Debug, PartialEq, PartialOrd)]

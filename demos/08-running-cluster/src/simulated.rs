@@ -10,7 +10,6 @@ use raft_kernel::{MemoryStorage, NodeId};
 ///
 /// Implemented by chapter 7's node and by its deliberately defective variants in
 /// [`broken`](crate::broken).
-// ANCHOR: simulated
 pub trait Simulated: Replica<Command = u64> + Sized {
     /// Creates a founding member of a new cluster with these voters. The node compacts its log when
     /// it has applied at least `pace` entries since its last snapshot.
@@ -33,7 +32,6 @@ impl Simulated for Paced<Sum> {
     fn start(id: NodeId, seed: u64, pace: u64, storage: MemoryStorage) -> Result<Self> {
         Paced::new(Node::start(id, seed, storage)?, pace)
     }
-    // ANCHOR_END: simulated
 
     fn storage(&self) -> &MemoryStorage {
         self.node().storage()

@@ -39,7 +39,6 @@ const MAX_TURNS: usize = 1000;
 const MAX_EVENTS: usize = 100_000;
 
 /// A simulated cluster.
-// ANCHOR: simulation
 pub struct Simulation<N> {
     setting: Setting,
     random: Random,
@@ -59,7 +58,6 @@ enum Slot<N> {
     Running(N),
     Stopped(MemoryStorage),
 }
-// ANCHOR_END: simulation
 
 /// The counters of a run.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -133,7 +131,6 @@ impl<N: Simulated> Simulation<N> {
     ///
     /// # Errors
     /// Fails if a property does not hold.
-    // ANCHOR: step
     pub fn step(&mut self) -> Result<bool, Failure> {
         let Some((time, event)) = self.queue.take_next() else {
             return Ok(false);
@@ -147,7 +144,6 @@ impl<N: Simulated> Simulation<N> {
             Err(violation) => Err(self.failure(violation)),
         }
     }
-    // ANCHOR_END: step
 
     fn handle(&mut self, event: Event) -> Verdict {
         match event {
@@ -170,7 +166,6 @@ impl<N: Simulated> Simulation<N> {
         }
     }
 
-    // ANCHOR: inputs
     fn tick(&mut self, id: NodeId) -> Verdict {
         let next = self.now + self.random.between(TICK);
         self.queue.at(next, Event::Tick(id));
@@ -193,9 +188,7 @@ impl<N: Simulated> Simulation<N> {
         act(node).map_err(|error| failed(id, &*error))?;
         self.settle(id)
     }
-    // ANCHOR_END: inputs
 
-    // ANCHOR: settle
     fn settle(&mut self, id: NodeId) -> Verdict {
         let mut turns = 0;
         while let Some(turn) = self.turn(id)? {
@@ -214,10 +207,8 @@ impl<N: Simulated> Simulation<N> {
         }
         Ok(())
     }
-    // ANCHOR_END: settle
 
     /// Runs one turn of a node's loop, and checks the result.
-    // ANCHOR: turn
     fn turn(&mut self, id: NodeId) -> Result<Option<Turn>, Violation> {
         let Some(Slot::Running(node)) = self.nodes.get_mut(&id) else {
             return Ok(None);
@@ -234,7 +225,6 @@ impl<N: Simulated> Simulation<N> {
         };
         let status = node.status();
         self.safety.turned(id, &turn, &status, node.total())?;
-        // ANCHOR_END: turn
 
         for (message, fate) in self.network.take_watched() {
             self.news.push((self.now, News::Message(message, fate)));
@@ -256,7 +246,6 @@ impl<N: Simulated> Simulation<N> {
 
     /// Whether the faults have ended, no proposal is pending, and every node is running and has
     /// applied all entries that any node has applied.
-    // ANCHOR: is_over
     fn is_over(&self) -> Result<bool, Violation> {
         let Some(calm_since) = self.calm_since else {
             return Ok(false);
@@ -275,7 +264,6 @@ impl<N: Simulated> Simulation<N> {
         let what = format!("{open} proposals have no answer, and {agreed} entries are applied");
         Err(Violation::of(Property::Liveness, what))
     }
-    // ANCHOR_END: is_over
 
     /// Removes and returns the `News` items recorded since the last call.
     pub fn take_news(&mut self) -> Vec<(Time, News)> {
@@ -349,7 +337,6 @@ fn failed(id: NodeId, error: &dyn std::error::Error) -> Violation {
 }
 
 /// Shows every message to the checker before the network gets it.
-// ANCHOR: overheard
 struct CheckedNetwork<'a> {
     network: &'a mut Network,
     safety: &'a mut Safety,
@@ -364,4 +351,3 @@ impl Post for CheckedNetwork<'_> {
         self.network.send(message)
     }
 }
-// ANCHOR_END: overheard

@@ -1,4 +1,4 @@
-//! What `cargo run -p ch08-running-cluster` prints.
+//! What `cargo run -p ch08-running-cluster -- --seed 1` prints.
 
 use std::io::Write;
 
@@ -21,7 +21,6 @@ pub enum Detail {
 /// # Errors
 /// Fails with a [`Failure`](crate::Failure) if a property is violated, or with an I/O error if the
 /// output cannot be written.
-// ANCHOR: tell
 pub fn tell<N: Simulated>(setting: Setting, detail: Detail, out: &mut dyn Write) -> Result<()> {
     let Setting {
         seed,
@@ -53,7 +52,6 @@ pub fn tell<N: Simulated>(setting: Setting, detail: Detail, out: &mut dyn Write)
     )?;
     tell_end(&simulation, out)
 }
-// ANCHOR_END: tell
 
 fn tell_end<N: Simulated>(simulation: &Simulation<N>, out: &mut dyn Write) -> Result<()> {
     writeln!(out)?;

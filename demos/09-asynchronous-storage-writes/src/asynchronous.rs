@@ -20,7 +20,6 @@ use crate::engine::Engine;
 use crate::{AppendJob, Applied, ApplyJob, Written};
 
 /// A node that never waits for its disk or its state machine.
-// ANCHOR: node
 pub struct Asynchronous<M> {
     engine: Engine,
     /// Jobs for the append thread, oldest first.
@@ -28,7 +27,6 @@ pub struct Asynchronous<M> {
     /// Jobs for the apply thread, oldest first.
     pub(crate) to_apply: VecDeque<ApplyJob<M>>,
 }
-// ANCHOR_END: node
 
 impl<M: StateMachine> Asynchronous<M> {
     /// Creates a founding member of a new cluster. Every founder must be given the same `voters`,
@@ -53,7 +51,6 @@ impl<M: StateMachine> Asynchronous<M> {
     ///
     /// # Errors
     /// If the engine or the storage fails. The node must then stop.
-    // ANCHOR: written
     pub fn written(&mut self, written: Written) -> Result<()> {
         match written {
             Written::Work { ack, received } => {
@@ -69,13 +66,11 @@ impl<M: StateMachine> Asynchronous<M> {
         }
         Ok(())
     }
-    // ANCHOR_END: written
 
     /// Handles a result of the apply thread.
     ///
     /// # Errors
     /// If the engine or the storage fails. The node must then stop.
-    // ANCHOR: applied
     pub fn applied(&mut self, applied: Applied) -> Result<()> {
         match applied {
             Applied::Work { ack, entries, made } => {
@@ -92,7 +87,6 @@ impl<M: StateMachine> Asynchronous<M> {
         }
         Ok(())
     }
-    // ANCHOR_END: applied
 
     /// Adds a job that calls `look` with the state machine. The jobs that are already in the queue
     /// run first. The result arrives on the returned channel.

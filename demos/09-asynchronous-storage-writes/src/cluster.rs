@@ -42,7 +42,6 @@ impl<M: StateMachine<Command: Clone>> Cluster<M> {
 
     /// Starts a node. The network loses `percent` percent of the messages that the node sends, and
     /// `seed` determines which ones.
-    // ANCHOR: start
     pub fn start<D: Disk>(
         &mut self,
         node: Asynchronous<M>,
@@ -58,7 +57,6 @@ impl<M: StateMachine<Command: Clone>> Cluster<M> {
         let member = Member::start_with(node, &self.network, &self.clock, run);
         self.members.insert(id, member);
     }
-    // ANCHOR_END: start
 
     /// Adds a node that is already running.
     pub fn add(&mut self, member: Member<Asynchronous<M>>) {
@@ -95,7 +93,6 @@ impl<M: StateMachine<Command: Clone>> Cluster<M> {
         self.ask_around(self.after(0)?, proposal, PATIENCE)
     }
 
-    // ANCHOR: ask_around
     fn ask_around(
         &self,
         mut asked: NodeId,
@@ -116,14 +113,12 @@ impl<M: StateMachine<Command: Clone>> Cluster<M> {
         }
         Err(self.gave_up("the proposal to be applied"))
     }
-    // ANCHOR_END: ask_around
 
     /// Makes `newcomer` a voter. Adding the same voter twice is harmless, so the proposal is
     /// retried even if its outcome is unknown.
     ///
     /// # Errors
     /// Fails after [`PATIENCE`], and reports the state of every node.
-    // ANCHOR: admit
     pub fn admit(&self, newcomer: NodeId) -> Result<()> {
         let change = Proposal::Change(ConfChange::single(Change::AddVoter(newcomer)));
         let deadline = Instant::now() + PATIENCE;
@@ -138,7 +133,6 @@ impl<M: StateMachine<Command: Clone>> Cluster<M> {
             node.status().config.conf_state().contains(newcomer)
         })
     }
-    // ANCHOR_END: admit
 
     /// Returns the node to ask next, after node `asked` has dropped a proposal. `leader` is the
     /// leader that `asked` reported, if any.
@@ -201,7 +195,6 @@ impl<M: StateMachine<Command: Clone>> Cluster<M> {
     ///
     /// # Errors
     /// Fails if the node has ended, or if its apply thread does not answer within [`PATIENCE`].
-    // ANCHOR: look
     pub fn look<R: Send + 'static>(
         &self,
         id: NodeId,
@@ -211,7 +204,6 @@ impl<M: StateMachine<Command: Clone>> Cluster<M> {
         let seen = answer.recv_timeout(PATIENCE);
         seen.map_err(|_| self.gave_up("an answer from the apply thread"))
     }
-    // ANCHOR_END: look
 
     /// Waits until a node has failed, removes it, and returns its error as text.
     ///

@@ -10,7 +10,6 @@ use ch01_single_node_cluster::Result;
 use raft_kernel::{AppendWork, MemoryStorage, Snapshot, StorageError};
 
 /// A device that makes a node's data durable.
-// ANCHOR: disk
 pub trait Disk: Send + 'static {
     /// Writes all `writes` in order, as a single device operation, and blocks until they are
     /// durable.
@@ -27,10 +26,8 @@ pub enum Write<'a> {
     /// A snapshot of the node's own state machine.
     OwnSnapshot(&'a Snapshot),
 }
-// ANCHOR_END: disk
 
 /// An in-memory storage with an artificial delay for each write.
-// ANCHOR: slow_disk
 #[derive(Debug)]
 pub struct SlowDisk {
     /// The durable data.
@@ -56,7 +53,6 @@ impl Disk for SlowDisk {
         &self.storage
     }
 }
-// ANCHOR_END: slow_disk
 
 impl Write<'_> {
     /// Whether the data must survive a crash.
@@ -69,7 +65,6 @@ impl Write<'_> {
 
     /// Copies the data into `storage`. A received snapshot goes first, because it replaces the
     /// log.
-    // ANCHOR: store
     pub fn store(&self, storage: &MemoryStorage) -> Result<()> {
         match self {
             Write::Work(work) => {
@@ -92,5 +87,4 @@ impl Write<'_> {
         }
         Ok(())
     }
-    // ANCHOR_END: store
 }

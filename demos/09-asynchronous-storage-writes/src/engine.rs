@@ -12,7 +12,6 @@ use raft_kernel::{
 };
 
 /// The engine, with the node's configuration and its unanswered proposals.
-// ANCHOR: engine
 pub(crate) struct Engine {
     pub(crate) raft: RawNode<MemoryStorage>,
     pub(crate) storage: MemoryStorage,
@@ -23,7 +22,6 @@ pub(crate) struct Engine {
     received: Index,
     proposals: Proposals,
 }
-// ANCHOR_END: engine
 
 impl Engine {
     /// Starts an engine from its storage.
@@ -66,7 +64,6 @@ impl Engine {
 
     /// Handles entries that the state machine has applied. Configuration changes take effect, and
     /// the proposers get their answers.
-    // ANCHOR: applied
     pub(crate) fn applied(&mut self, entries: &Entries) -> Result<()> {
         for entry in entries {
             if let Payload::ConfChange(change) = &entry.payload {
@@ -84,7 +81,6 @@ impl Engine {
         }
         Ok(())
     }
-    // ANCHOR_END: applied
 
     /// Records that a snapshot from the leader is stored. The snapshot's configuration is now in
     /// effect.
@@ -111,7 +107,6 @@ impl Engine {
 
     /// Discards the entries that a stored snapshot covers. Call this only in the loop's thread: the
     /// engine reads the log in several steps, and the log must not be compacted between them.
-    // ANCHOR: forget
     pub(crate) fn forget(&mut self, index: Index) -> Result<()> {
         match self.storage.compact(index) {
             // A snapshot from the leader has already replaced these entries.
@@ -119,7 +114,6 @@ impl Engine {
             Err(error) => Err(error.into()),
         }
     }
-    // ANCHOR_END: forget
 
     pub(crate) fn status(&self) -> Status {
         self.raft.status()

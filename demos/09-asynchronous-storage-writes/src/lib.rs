@@ -44,7 +44,6 @@ const BATCH: usize = 1024;
 
 /// Handles the inputs that are already waiting, so that they share one `Ready` and one write. It
 /// takes up to [`BATCH`] messages, a tick, and up to [`BATCH`] requests.
-// ANCHOR: take_more
 fn take_more<N: Replica>(node: &mut N, lines: &Lines<N>, watches: &mut Watches<N>) -> Result<()> {
     for message in lines.inbox.try_iter().take(BATCH) {
         node.step(message)?;
@@ -57,4 +56,3 @@ fn take_more<N: Replica>(node: &mut N, lines: &Lines<N>, watches: &mut Watches<N
     }
     Ok(())
 }
-// ANCHOR_END: take_more

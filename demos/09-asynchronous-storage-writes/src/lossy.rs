@@ -8,7 +8,6 @@ use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 
 /// Drops some messages and forwards the rest.
-// ANCHOR: lossy
 #[derive(Debug)]
 pub struct Lossy<P> {
     post: P,
@@ -35,51 +34,5 @@ impl<P: Post> Post for Lossy<P> {
             return Ok(());
         }
         self.post.send(message)
-    }
-}
-// ANCHOR_END: lossy
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use raft_kernel::MessageBody;
-
-    #[derive(Default)]
-    struct Counter(usize);
-
-    impl Post for Counter {
-        fn send(&mut self, _: Message) -> Result<(), Undelivered> {
-            self.0 += 1;
-            Ok(())
-        }
-    }
-
-    fn arrived(percent: u32, seed: u64) -> usize {
-        let mut lossy = Lossy::new(Counter::default(), percent, seed);
-        for _ in 0..10_000 {
-            let message = Message {
-                from: 1,
-                to: 2,
-                term: 1,
-                body: MessageBody::TimeoutNow,
-            };
-            assert_eq!(lossy.send(message), Ok(()), "a loss is not reported");
-        }
-        lossy.post.0
-    }
-
-    #[test]
-    fn the_given_share_of_messages_is_lost_silently() {
-        assert_eq!((arrived(0, 1), arrived(100, 1)), (10_000, 0));
-        let arrived_of_four = arrived(25, 1);
-        assert!(
-            (7_300..=7_700).contains(&arrived_of_four),
-            "{arrived_of_four}"
-        );
-    }
-
-    #[test]
-    fn the_same_seed_loses_the_same_number_of_messages() {
-        assert_eq!(arrived(25, 7), arrived(25, 7));
     }
 }

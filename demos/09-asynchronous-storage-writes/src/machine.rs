@@ -11,7 +11,6 @@ use crate::Disk;
 
 /// A state machine that serializes its state for a snapshot each time it has applied a set number
 /// of entries.
-// ANCHOR: machine
 #[derive(Debug)]
 pub struct Machine<M> {
     state: M,
@@ -51,7 +50,6 @@ impl<M: StateMachine> Machine<M> {
         self.snapshot_index = last.index;
         Ok(Some(self.state.snapshot().into()))
     }
-    // ANCHOR_END: machine
 
     /// Replaces the state with the one in a snapshot.
     pub fn restore(&mut self, snapshot: &Snapshot) -> Result<()> {
@@ -67,7 +65,6 @@ impl<M: StateMachine> Machine<M> {
 }
 
 /// The parts of a node that do the slow work: its disk and its state machine.
-// ANCHOR: hands
 #[derive(Debug)]
 pub struct Hands<M, D> {
     /// The disk, which makes data durable.
@@ -84,4 +81,3 @@ impl<M: StateMachine, D: Disk> Hands<M, D> {
         Ok(Hands { disk, machine })
     }
 }
-// ANCHOR_END: hands

@@ -122,7 +122,6 @@ impl<M: StateMachine> ManualCluster<M> {
 
     /// Lets the disk of node `id` finish all its jobs in one write, and tells the node. Returns the
     /// messages that were waiting for the write.
-    // ANCHOR: write
     pub fn write(&mut self, id: NodeId) -> Result<Vec<Message>> {
         let jobs = self.node(id).append_jobs().collect();
         let mut outbox = Outbox::default();
@@ -132,7 +131,6 @@ impl<M: StateMachine> ManualCluster<M> {
         self.cluster.turn()?;
         Ok(outbox.0)
     }
-    // ANCHOR_END: write
 
     /// Lets the state machine of node `id` finish all its jobs, and tells the node.
     pub fn apply(&mut self, id: NodeId) -> Result<()> {

@@ -117,7 +117,6 @@ fn asynchronous_rate(plan: &Plan, under_way: usize) -> Result<u64> {
 }
 
 /// Measures how many proposals per second the leader applies with `under_way` concurrent clients.
-// ANCHOR: rate
 fn rate<N: Replica<Command = u64>>(
     members: [Result<Member<N>>; 3],
     plan: &Plan,
@@ -158,7 +157,6 @@ fn ask_until<N: Replica<Command = u64>>(leader: &Member<N>, end: Instant) -> Res
         }
     }
 }
-// ANCHOR_END: rate
 
 fn leader_of<N: Replica>(members: &[Member<N>]) -> Result<&Member<N>> {
     for member in members {

@@ -1,4 +1,4 @@
-//! What `cargo run -p ch09-asynchronous-storage-writes` prints.
+//! What `cargo run -p ch09-asynchronous-storage-writes -- --seed 1` prints.
 //!
 //! The first part has no threads, so the story decides when each disk writes. The second part has
 //! threads, and prints only what is the same in every run.
@@ -40,7 +40,6 @@ pub fn tell(seed: u64, out: &mut dyn Write) -> Result<()> {
     tell_threads(seed, out)
 }
 
-// ANCHOR: one_proposal
 fn tell_one_proposal(seed: u64, out: &mut dyn Write) -> Result<()> {
     writeln!(out, "Three nodes without threads. Node 1 is the leader.")?;
     let mut cluster: ManualCluster<Sum> = ManualCluster::led_by_1(&[1, 2, 3], seed, NEVER)?;
@@ -80,7 +79,6 @@ fn tell_one_proposal(seed: u64, out: &mut dyn Write) -> Result<()> {
     cluster.write(1)?;
     cluster.apply(1)?;
     tell_progress(&mut cluster, out)?;
-    // ANCHOR_END: one_proposal
     let outcome = ticket.outcome().ok_or("the proposal has no answer")?;
     writeln!(out, "  node 1: {}", cluster.hands(1).machine.state())?;
     writeln!(out, "The client gets its answer: {outcome}.")?;

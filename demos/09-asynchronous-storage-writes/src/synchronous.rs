@@ -14,12 +14,10 @@ use crate::engine::Engine;
 use crate::{Disk, Hands, Write, take_more};
 
 /// A node that waits for its disk and its state machine.
-// ANCHOR: node
 pub struct Synchronous<M, D> {
     engine: Engine,
     hands: Hands<M, D>,
 }
-// ANCHOR_END: node
 
 impl<M: StateMachine, D: Disk> Synchronous<M, D> {
     /// Creates a founding member of a new cluster. Every founder must be given the same `voters`,
@@ -49,7 +47,6 @@ impl<M: StateMachine, D: Disk> Synchronous<M, D> {
 impl<M: StateMachine, D: Disk> Replica for Synchronous<M, D> {
     type Command = M::Command;
 
-    // ANCHOR: turn
     fn turn(&mut self, post: &mut dyn Post) -> Result<Option<Turn>> {
         let (engine, Hands { disk, machine }) = (&mut self.engine, &mut self.hands);
         if !engine.raft.has_ready() {
@@ -75,7 +72,6 @@ impl<M: StateMachine, D: Disk> Replica for Synchronous<M, D> {
         engine.applied(&ready.apply.entries)?;
 
         engine.raft.advance(ready)?;
-        // ANCHOR_END: turn
         if let (Some(data), Some(last)) = (made, turn.committed.last())
             && let Some(snapshot) = engine.own_snapshot(last.index, data)
         {

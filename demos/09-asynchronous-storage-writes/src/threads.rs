@@ -26,7 +26,6 @@ pub const QUEUE: usize = 256;
 ///
 /// # Errors
 /// If the node or one of its threads fails.
-// ANCHOR: run
 pub fn run<M, D, P>(
     mut node: Asynchronous<M>,
     lines: &Lines<Asynchronous<M>>,
@@ -62,7 +61,6 @@ where
     })?;
     Ok(node)
 }
-// ANCHOR_END: run
 
 /// The loop's ends of the channels.
 struct Workers<M> {
@@ -72,7 +70,6 @@ struct Workers<M> {
     applied: Receiver<Applied>,
 }
 
-// ANCHOR: append
 fn keep_appending(
     mut disk: impl Disk,
     mut post: impl Post,
@@ -91,7 +88,6 @@ fn keep_appending(
     }
     Ok(())
 }
-// ANCHOR_END: append
 
 fn keep_applying<M: StateMachine>(
     mut machine: Machine<M>,
@@ -106,7 +102,6 @@ fn keep_applying<M: StateMachine>(
     Ok(())
 }
 
-// ANCHOR: serve
 fn serve<M: StateMachine>(
     node: &mut Asynchronous<M>,
     lines: &Lines<Asynchronous<M>>,
@@ -126,8 +121,6 @@ fn serve<M: StateMachine>(
         } else {
             (&no_message, &no_request)
         };
-        // ANCHOR_END: serve
-        // ANCHOR: select
         select_biased! {
             recv(lines.stop) -> _ => return Ok(()),
             recv(inbox) -> message => match message {
@@ -153,8 +146,6 @@ fn serve<M: StateMachine>(
                 Err(_) => return Ok(()),
             },
         }
-        // ANCHOR_END: select
-        // ANCHOR: more
         if has_room {
             take_more(node, lines, &mut watches)?;
         }
@@ -164,23 +155,19 @@ fn serve<M: StateMachine>(
         for applied in workers.applied.try_iter().take(QUEUE) {
             node.applied(applied)?;
         }
-        // ANCHOR_END: more
     }
 }
 
 impl<M> Workers<M> {
     /// Moves the node's jobs to the threads. Returns false if some jobs remain because a queue is
     /// full or a thread has ended.
-    // ANCHOR: take_from
     fn take_from(&self, node: &mut Asynchronous<M>) -> bool {
         let appends = hand_over(&mut node.to_append, &self.to_append);
         let applies = hand_over(&mut node.to_apply, &self.to_apply);
         appends && applies
     }
-    // ANCHOR_END: take_from
 }
 
-// ANCHOR: hand_over
 fn hand_over<J>(jobs: &mut VecDeque<J>, worker: &Sender<J>) -> bool {
     while let Some(job) = jobs.pop_front() {
         // If the thread has ended, `serve` finds out while waiting for a result.
@@ -192,7 +179,6 @@ fn hand_over<J>(jobs: &mut VecDeque<J>, worker: &Sender<J>) -> bool {
     }
     true
 }
-// ANCHOR_END: hand_over
 
 /// Waits for a thread to end. Turns a panic into an error, which stops only this node.
 fn ended(name: &str, thread: ScopedJoinHandle<'_, Result<()>>) -> Result<()> {

@@ -12,7 +12,6 @@ use raft_kernel::{AppendAck, AppendWork, ApplyAck, ApplyWork, Bytes, Entries, In
 use crate::{Disk, Machine, Write};
 
 /// A job for the append thread.
-// ANCHOR: jobs
 #[derive(Debug)]
 pub enum AppendJob {
     /// Write what the engine asks for, then send the messages that depend on the write.
@@ -30,10 +29,8 @@ pub enum ApplyJob<M> {
     /// Call a function with the state machine.
     Show(Box<dyn FnOnce(&M) + Send>),
 }
-// ANCHOR_END: jobs
 
 /// A result of the append thread.
-// ANCHOR: results
 #[derive(Debug)]
 pub enum Written {
     /// The data that the engine asked to write is durable.
@@ -64,7 +61,6 @@ pub enum Applied {
     /// The function of an [`ApplyJob::Show`] was called.
     Shown,
 }
-// ANCHOR_END: results
 
 /// Writes all `jobs` at once, then sends the messages that depend on them. Returns the results in
 /// the order of the jobs.
@@ -112,7 +108,6 @@ impl AppendJob {
 }
 
 /// Does one job for the apply thread, and returns its result.
-// ANCHOR: apply
 pub fn apply<M: StateMachine>(machine: &mut Machine<M>, job: ApplyJob<M>) -> Result<Applied> {
     Ok(match job {
         ApplyJob::Work(work) => Applied::Work {
@@ -130,4 +125,3 @@ pub fn apply<M: StateMachine>(machine: &mut Machine<M>, job: ApplyJob<M>) -> Res
         }
     })
 }
-// ANCHOR_END: apply

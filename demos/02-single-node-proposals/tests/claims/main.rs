@@ -1,6 +1,3 @@
-//! The tests of this chapter. They share one binary, because linking one per file would take
-//! longer than running the tests.
+//! The demo's options and exit codes.
 
-mod proposals;
-mod story;
-mod subject;
+harness::the_program_follows_the_common_rules!(env!("CARGO_BIN_EXE_ch02-single-node-proposals"));

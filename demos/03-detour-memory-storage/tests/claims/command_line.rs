@@ -16,8 +16,9 @@ fn text(bytes: &[u8]) -> String {
 }
 
 #[test]
-fn without_options_every_case_is_printed() {
-    let printed = run(&[]);
+fn every_case_is_printed_with_all_or_without_options() {
+    let printed = run(&["--all"]);
+    assert_eq!(printed, run(&[]));
     assert!(printed.status.success());
     let printed = text(&printed.stdout);
     for name in names() {
@@ -45,7 +46,7 @@ fn the_list_names_every_case() {
 #[test]
 fn the_help_lists_every_option() {
     let help = text(&run(&["--help"]).stdout);
-    for flag in ["--list", "--case", "--help"] {
+    for flag in ["--all", "--list", "--case", "--help"] {
         assert!(help.contains(flag), "{flag}");
     }
 }
@@ -64,6 +65,8 @@ fn an_invalid_command_line_is_explained_and_exits_with_2() {
             &["--list", "--case", "append-nothing"],
             "use either --list or --case, and only once",
         ),
+        (&["--all", "--list"], "--all takes no other option"),
+        (&["--list", "--all"], "--all takes no other option"),
     ] {
         let printed = run(args);
         assert_eq!(printed.status.code(), Some(2), "{args:?}");

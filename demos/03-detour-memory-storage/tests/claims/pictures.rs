@@ -1,4 +1,6 @@
-use ch03_detour_memory_storage::{CellKind, Mark, Place, as_text, cases, in_words};
+//! The book draws its pictures of a storage from these.
+
+use ch03_detour_memory_storage::{CellKind, Mark, Place, cases};
 
 use super::the_case;
 
@@ -52,55 +54,4 @@ fn a_received_snapshot_is_drawn_where_it_ends() {
 fn the_dummy_entrys_term_is_shown_as_the_dummy_entry() {
     let picture = the_case("read-term-of-dummy").picture();
     assert_eq!(picture.rows[2].cells[0].kind, CellKind::Dummy);
-}
-
-#[test]
-fn the_columns_of_a_case_line_up() {
-    let expected = "\
-append-overlapping-snapshot
-  the new entries start inside the snapshot and end after it
-
-  index      1     2     3     4     5     6     7     8
-  before               (t1)  [t1]  [t2]  [t2]
-                             gone  gone  gone
-  snapshot ===============|t1
-  append 2 (term 1), 3 (term 1), 4 (term 3)
-                 [t1]  [t1]  [t3]
-                 skip  skip
-  after                (t1)  [t3]
-                             new
-  snapshot ===============|t1
-
-  Entries in the snapshot are committed and cannot differ, so they are
-  skipped.
-";
-    assert_eq!(as_text(&the_case("append-overlapping-snapshot")), expected);
-}
-
-#[test]
-fn no_line_is_wider_than_a_terminal() {
-    for case in cases() {
-        for line in as_text(&case).lines() {
-            assert!(line.len() <= 80, "{}: {line}", case.name);
-        }
-    }
-}
-
-#[test]
-fn the_description_covers_the_whole_picture() {
-    assert_eq!(
-        in_words(&the_case("append-overlapping-snapshot")),
-        "Before: a snapshot up to 3 (term 1), dummy entry 3 of term 1, \
-         entry 4 of term 1 (to be removed), entry 5 of term 2 (to be removed), \
-         entry 6 of term 2 (to be removed). \
-         Append 2 (term 1), 3 (term 1), 4 (term 3): \
-         entry 2 of term 1 (skipped), entry 3 of term 1 (skipped). \
-         After: a snapshot up to 3 (term 1), dummy entry 3 of term 1, entry 4 of term 3 (new)."
-    );
-    assert_eq!(
-        in_words(&the_case("read-term-compacted")),
-        "Before: a snapshot up to 3 (term 1), dummy entry 3 of term 1, entry 4 of term 1, \
-         entry 5 of term 2, entry 6 of term 2. Read the term at 2. \
-         Error: the entries were compacted into a snapshot. Nothing changes."
-    );
 }

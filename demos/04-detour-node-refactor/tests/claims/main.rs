@@ -1,8 +1,3 @@
-//! The tests of this chapter. They share one binary, because linking one per file would take
-//! longer than running the tests.
+//! The demo's options and exit codes.
 
-#[path = "../../../02-single-node-proposals/tests/claims/subject.rs"]
-mod subject;
-
-mod proposals;
-mod story;
+harness::the_program_follows_the_common_rules!(env!("CARGO_BIN_EXE_ch04-detour-node-refactor"));

@@ -2,12 +2,16 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
-use ch05_two_node_cluster::{Node, Post, Replica, Ticket, Undelivered};
+use ch05_two_node_cluster::{Node, Post, Proposal, Replica, Ticket, Undelivered};
 use raft_kernel::{
-    AppendOutcome, MemoryStorage, Message, MessageBody, NodeId, Storage, VoteOutcome,
+    AppendOutcome, Change, ConfChange, MemoryStorage, Message, MessageBody, NodeId, Storage,
+    VoteOutcome,
 };
 
-use crate::{MANY_TICKS, SEED, change, command};
+const SEED: u64 = 1;
+
+/// An election timeout is shorter than twenty ticks, and no step needs more than a few elections.
+const MANY_TICKS: usize = 200;
 
 /// A network that checks the sender's storage whenever a message is sent.
 #[derive(Default)]
@@ -107,7 +111,7 @@ impl Watched {
         panic!("not reached:\n{}\n{}", self.nodes[0], self.nodes[1]);
     }
 
-    fn propose(&mut self, proposal: ch05_two_node_cluster::Proposal<u8>) {
+    fn propose(&mut self, proposal: Proposal<u8>) {
         let (promise, _) = Ticket::new();
         let leader = self.nodes.iter_mut().find(|node| leads(node));
         let proposed = leader.expect("a leader").propose(proposal, promise);
@@ -124,9 +128,9 @@ fn leads(node: &Node) -> bool {
 fn promises_are_stored_before_they_are_sent() {
     let mut cluster = Watched::new();
     cluster.tick_until(|nodes| leads(&nodes[0]));
-    cluster.propose(change(raft_kernel::Change::AddVoter(2)));
+    cluster.propose(Proposal::Change(ConfChange::single(Change::AddVoter(2))));
     for round in 0..10 {
-        cluster.propose(command(round));
+        cluster.propose(Proposal::Command(round));
         // The leader's messages are lost until it steps down. Then there is a new election.
         cluster.witness.is_down = true;
         cluster.tick_until(|nodes| !nodes.iter().any(leads));

@@ -9,7 +9,6 @@ use raft_kernel::{Entry, Index, NodeId, Payload, Term};
 
 use super::{Property, Verdict, Violation};
 
-// ANCHOR: agreed
 #[derive(Debug, Default)]
 pub(super) struct Agreed {
     /// The applied entries, starting with index 1.
@@ -29,7 +28,6 @@ struct Fact {
     /// The sum of all numbers up to this entry.
     sum: Sum,
 }
-// ANCHOR_END: agreed
 
 impl Agreed {
     pub(super) fn proposes(&mut self, number: u64) {
@@ -37,7 +35,6 @@ impl Agreed {
     }
 
     /// Checks an entry that a node applies. Returns true if no node has applied the entry before.
-    // ANCHOR: applied
     pub(super) fn applied(
         &mut self,
         id: NodeId,
@@ -74,7 +71,6 @@ impl Agreed {
         });
         Ok(true)
     }
-    // ANCHOR_END: applied
 
     /// Records the index of a number, and checks that the number was not in the log before.
     fn is_new(&mut self, number: u64, index: Index) -> Verdict {
@@ -88,7 +84,6 @@ impl Agreed {
     }
 
     /// Checks an acknowledgement: the number must be in the log at this index.
-    // ANCHOR: acknowledged
     pub(super) fn acknowledged(&self, number: u64, index: Index) -> Verdict {
         let found = self.numbers.get(&number);
         if found == Some(&index) {
@@ -98,7 +93,6 @@ impl Agreed {
         let what = format!("{number} was acknowledged as entry {index}, but is {found}");
         Err(Violation::of(Property::NothingLost, what))
     }
-    // ANCHOR_END: acknowledged
 
     /// Checks the last index and term of a snapshot that a node has started from or installed.
     pub(super) fn snapshot(&self, id: NodeId, index: Index, term: Term) -> Verdict {

@@ -26,7 +26,6 @@ use votes::Votes;
 pub type Verdict = Result<(), Violation>;
 
 /// Everything that the checker has seen in a run.
-// ANCHOR: safety
 #[derive(Debug, Default)]
 pub struct Safety {
     /// The last known state of each node.
@@ -52,7 +51,6 @@ struct Seen {
     applied: Index,
     leads: Option<Term>,
 }
-// ANCHOR_END: safety
 
 impl Safety {
     /// Checks a node that starts or restarts with this storage. `total` is the sum in the node's
@@ -77,7 +75,6 @@ impl Safety {
     }
 
     /// Checks a turn of a node's loop. `total` is the sum in the node's state machine afterwards.
-    // ANCHOR: turned
     pub fn turned(&mut self, id: NodeId, turn: &Turn, status: &Status, total: u64) -> Verdict {
         if turn.has_snapshot {
             self.installed(id)?;
@@ -102,11 +99,9 @@ impl Safety {
         }
         self.agreed.state(id, applied, total)
     }
-    // ANCHOR_END: turned
 
     /// Checks a message before it is sent. Except in a pre-vote, the sender must already have
     /// stored the message's term, and any vote or entries that the message depends on.
-    // ANCHOR: sends
     pub fn sends(&mut self, message: &Message) -> Verdict {
         let (id, term) = (message.from, message.term);
         let storage = &self.seen(id).storage;
@@ -138,7 +133,6 @@ impl Safety {
             _ => Ok(()),
         }
     }
-    // ANCHOR_END: sends
 
     /// Records that a client proposes this number.
     pub fn proposes(&mut self, number: u64) {
@@ -191,7 +185,6 @@ impl Safety {
 
     /// Checks that the term and the commit index never decrease, and that the node votes for at
     /// most one candidate in a term.
-    // ANCHOR: goes_on
     fn goes_on(&mut self, id: NodeId, now: HardState) -> Verdict {
         let before = self.seen(id).hard_state;
         if now.term < before.term || now.commit < before.commit {
@@ -204,11 +197,9 @@ impl Safety {
         self.seen(id).hard_state = now;
         Ok(())
     }
-    // ANCHOR_END: goes_on
 
     /// Checks that a leader advances its commit index only to an entry of its own term (figure 8
     /// of the paper).
-    // ANCHOR: commits
     fn commits(&self, id: NodeId, now: HardState) -> Verdict {
         let seen = &self.nodes[&id];
         if seen.leads != Some(now.term) || now.commit == seen.hard_state.commit {
@@ -223,7 +214,6 @@ impl Safety {
             format!("the leader of term {own}, node {id}, commits entry {index} of term {term}");
         Err(Violation::of(Property::OwnTerm, what))
     }
-    // ANCHOR_END: commits
 
     /// Checks a snapshot that replaces the log of a node.
     fn installed(&mut self, id: NodeId) -> Verdict {
@@ -241,7 +231,6 @@ impl Safety {
     }
 
     /// Checks the entries that a node has written.
-    // ANCHOR: wrote
     fn wrote(&mut self, id: NodeId, entries: &[Entry]) -> Verdict {
         let (Some(first), Some(last)) = (entries.first(), entries.last()) else {
             return Ok(());
@@ -278,7 +267,6 @@ impl Safety {
         }
         Ok(())
     }
-    // ANCHOR_END: wrote
 
     /// The term of an entry in a node's log. If the node has compacted the entry, the term comes
     /// from the agreed log, which contains all applied entries.
@@ -292,7 +280,6 @@ impl Safety {
     }
 
     /// Checks the entries that a node has applied.
-    // ANCHOR: applied
     fn applied(&mut self, id: NodeId, entries: &[Entry]) -> Verdict {
         for entry in entries {
             let seen = self.seen(id);
@@ -316,11 +303,9 @@ impl Safety {
         }
         Ok(())
     }
-    // ANCHOR_END: applied
 
     /// When an entry is applied for the first time, checks that a majority of the nodes has stored
     /// it. The entries that bootstrap the cluster are exempt: they are committed from the start.
-    // ANCHOR: majority
     fn is_held_by_a_majority(&self, entry: &Entry) -> Verdict {
         let holds = |seen: &&Seen| match seen.storage.term(entry.index) {
             Ok(term) => term == entry.term,
@@ -336,11 +321,9 @@ impl Safety {
             format!("entry {index} is applied, but stored by only {holders} of {nodes} nodes");
         Err(Violation::of(Property::Majority, what))
     }
-    // ANCHOR_END: majority
 
     /// Checks a new leader: its term has no other leader, and its snapshot and log contain every
     /// entry that a node applied in an earlier term.
-    // ANCHOR: leads
     fn leads(&mut self, id: NodeId, status: &Status) -> Verdict {
         let term = status.hard_state.term;
         let leads = (status.soft_state.role == Role::Leader).then_some(term);
@@ -363,7 +346,6 @@ impl Safety {
         }
         Ok(())
     }
-    // ANCHOR_END: leads
 }
 
 /// Turns a storage error into a violation. Such errors occur only if a test has damaged the

@@ -3,7 +3,6 @@
 use std::fmt;
 
 /// A property that must hold in every run.
-// ANCHOR: figure_3
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Property {
     // The five properties of figure 3 in the paper.
@@ -18,9 +17,7 @@ pub enum Property {
     LeaderCompleteness,
     /// No two nodes apply different entries at the same index.
     StateMachineSafety,
-    // ANCHOR_END: figure_3
 
-    // ANCHOR: others
     // The rules that the five properties depend on.
     /// A node votes for at most one candidate per term, even across restarts.
     OneVote,
@@ -56,7 +53,6 @@ pub enum Property {
     /// limited time.
     Liveness,
 }
-// ANCHOR_END: others
 
 impl fmt::Display for Property {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {

@@ -16,7 +16,6 @@ pub(super) struct Votes {
 }
 
 impl Votes {
-    // ANCHOR: voted
     pub(super) fn voted(&mut self, voter: NodeId, term: Term, candidate: NodeId) -> Verdict {
         let first = *self.given.entry((voter, term)).or_insert(candidate);
         if first == candidate {
@@ -26,9 +25,7 @@ impl Votes {
             format!("in term {term}, node {voter} voted for node {first} and for node {candidate}");
         Err(Violation::of(Property::OneVote, what))
     }
-    // ANCHOR_END: voted
 
-    // ANCHOR: elected
     /// Checks that the term has no other leader. `starts` is the number of times that the node
     /// was started. A leader that restarts and is elected again in the same term counts as a
     /// second leader, because it does not remember what it did before the restart.
@@ -43,7 +40,6 @@ impl Votes {
         );
         Err(Violation::of(Property::ElectionSafety, what))
     }
-    // ANCHOR_END: elected
 
     pub(super) fn terms_led(&self) -> usize {
         self.leaders.len()

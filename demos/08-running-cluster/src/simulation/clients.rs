@@ -20,7 +20,6 @@ const RETRY_PAUSE: std::ops::RangeInclusive<u64> = 200..=1000;
 pub(super) const CHECK_INTERVAL: u64 = 1000;
 
 /// The state of all clients.
-// ANCHOR: clients
 #[derive(Debug, Default)]
 pub(super) struct Clients {
     /// All numbers that were ever proposed.
@@ -32,7 +31,6 @@ pub(super) struct Clients {
     /// The number of scheduled events with new proposals.
     pub(super) to_come: usize,
 }
-// ANCHOR_END: clients
 
 impl Clients {
     /// Returns how many answers are outstanding. A scheduled batch of new proposals counts as one,
@@ -94,7 +92,6 @@ impl<N: Simulated> Simulation<N> {
     }
 
     /// Handles the answers that a node has given since the last call.
-    // ANCHOR: answers
     pub(super) fn hear_answers(&mut self, id: NodeId) -> Verdict {
         for (number, outcome) in self.clients.take_answers(id) {
             match outcome {
@@ -123,7 +120,6 @@ impl<N: Simulated> Simulation<N> {
         }
         Ok(())
     }
-    // ANCHOR_END: answers
 
     /// Proposes a number again, after a pause.
     fn retry_later(&mut self, number: u64, to: NodeId) {

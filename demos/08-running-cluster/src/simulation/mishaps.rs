@@ -22,7 +22,6 @@ const BURST: u64 = 5;
 
 impl<N: Simulated> Simulation<N> {
     /// Schedules the proposals, the first faults, and the end of the faults.
-    // ANCHOR: plan
     pub(super) fn plan_the_storm(&mut self) {
         let lasts = (self.setting.proposals * STORM).max(20 * STORM);
         let mut left = self.setting.proposals;
@@ -41,7 +40,6 @@ impl<N: Simulated> Simulation<N> {
         }
         self.queue.at(Time(lasts), Event::CalmDown);
     }
-    // ANCHOR_END: plan
 
     pub(super) fn cut_off(&mut self) {
         if self.calm_since.is_some() {
@@ -69,7 +67,6 @@ impl<N: Simulated> Simulation<N> {
         }
     }
 
-    // ANCHOR: stop
     pub(super) fn stop(&mut self, id: NodeId) -> Verdict {
         if self.calm_since.is_some() {
             return Ok(());
@@ -104,10 +101,8 @@ impl<N: Simulated> Simulation<N> {
         self.queue.at(stop, Event::Stop(id));
         self.settle(id)
     }
-    // ANCHOR_END: stop
 
     /// Ends all faults, and restarts the crashed nodes.
-    // ANCHOR: calm
     pub(super) fn calm_down(&mut self) -> Verdict {
         self.calm_since = Some(self.now);
         self.tally.in_the_storm = self.tally.acknowledged;
@@ -121,7 +116,6 @@ impl<N: Simulated> Simulation<N> {
             .at(self.now + CHECK_INTERVAL, Event::LookForAnswers);
         Ok(())
     }
-    // ANCHOR_END: calm
 
     pub(super) fn tell(&mut self, news: News) {
         self.news.push((self.now, news));

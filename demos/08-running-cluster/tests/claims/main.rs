@@ -1,7 +1,4 @@
-//! The claims of chapter 8, with one file per topic. They share one binary, because linking one per
-//! file would take longer than running the tests.
+//! The demo's options and exit codes, and its table of defects.
 
 mod broken;
-mod safety;
-mod seeds;
 mod story;

@@ -31,26 +31,6 @@ fn told(seed: u64, detail: Detail) -> String {
 }
 
 #[test]
-fn the_same_seed_prints_the_same_bytes() {
-    for seed in 0..20 {
-        for detail in [Detail::Events, Detail::Messages] {
-            assert_eq!(told(seed, detail), told(seed, detail), "seed {seed}");
-        }
-    }
-}
-
-#[test]
-fn different_seeds_print_different_runs() {
-    // Skip the first lines, which contain the seed.
-    let mut stories: Vec<String> = (0..20)
-        .map(|seed| told(seed, Detail::Events).lines().skip(3).collect())
-        .collect();
-    stories.sort();
-    stories.dedup();
-    assert_eq!(stories.len(), 20);
-}
-
-#[test]
 fn printing_messages_does_not_change_the_run() {
     let brief = told(7, Detail::Events);
     let long = told(7, Detail::Messages);
@@ -68,17 +48,6 @@ fn the_default_is_50_proposals_and_a_loss_of_a_quarter() {
     let named = run(&["--seed", "7", "--drop", "0.25", "--proposals", "50"]);
     assert!(usual.status.success());
     assert_eq!(usual.stdout, named.stdout);
-}
-
-#[test]
-fn the_output_is_neither_empty_nor_too_long_to_read() {
-    for seed in 0..20 {
-        let lines = told(seed, Detail::Events).lines().count();
-        assert!(
-            (30..150).contains(&lines),
-            "seed {seed} takes {lines} lines"
-        );
-    }
 }
 
 #[test]

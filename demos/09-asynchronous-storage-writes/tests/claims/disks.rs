@@ -1,30 +1,15 @@
-//! Disks that a test can control, and a follower for which the test plays the leader.
+//! A disk that a test can block, and a follower for which the test plays the leader.
 
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use ch01_single_node_cluster::Result;
-use ch05_two_node_cluster::{Clock, Member, Network, PATIENCE, Post, Replica};
+use ch05_two_node_cluster::{Clock, Member, Network, PATIENCE, Post};
 use ch06_two_node_snapshot::StateMachine;
 use ch07_detour_change_state_machine::Sum;
 use ch09_asynchronous_storage_writes::{Asynchronous, Disk, Hands, SlowDisk, Write, threads};
 use crossbeam_channel::Receiver;
-use raft_kernel::{
-    Entries, Entry, Index, MemoryStorage, Message, MessageBody, NodeId, Payload, Term,
-};
-
-/// A clock that does not tick during a test.
-pub(crate) fn stopped_clock() -> Clock {
-    Clock::start(Duration::from_secs(3600))
-}
-
-pub(crate) fn quick_disk() -> SlowDisk {
-    SlowDisk {
-        storage: MemoryStorage::new(),
-        delay: Duration::ZERO,
-    }
-}
+use raft_kernel::{Entries, Entry, Index, MemoryStorage, Message, MessageBody, Payload, Term};
 
 /// Blocks a disk's durable writes while closed.
 #[derive(Clone, Default)]
@@ -35,8 +20,6 @@ struct State {
     closed: bool,
     /// Whether a write is blocked.
     waiting: bool,
-    /// The number of jobs in each durable write.
-    writes: Vec<usize>,
 }
 
 impl Gate {
@@ -52,11 +35,6 @@ impl Gate {
         Closed(self.clone())
     }
 
-    /// The number of jobs in each durable write so far.
-    pub(crate) fn writes(&self) -> Vec<usize> {
-        self.state().writes.clone()
-    }
-
     /// Waits until a write is blocked.
     pub(crate) fn wait_for_write(&self) {
         let waited = self
@@ -67,9 +45,8 @@ impl Gate {
         assert!(!timeout.timed_out(), "the disk got no write in time");
     }
 
-    fn pass(&self, jobs: usize) {
+    fn pass(&self) {
         let mut state = self.state();
-        state.writes.push(jobs);
         state.waiting = true;
         self.0.1.notify_all();
         let passed = self.0.1.wait_while(state, |state| state.closed);
@@ -88,15 +65,15 @@ impl Drop for Closed {
 }
 
 /// A disk whose durable writes wait for a [`Gate`].
-pub(crate) struct GatedDisk {
-    pub(crate) disk: SlowDisk,
-    pub(crate) gate: Gate,
+struct GatedDisk {
+    disk: SlowDisk,
+    gate: Gate,
 }
 
 impl Disk for GatedDisk {
     fn write(&mut self, writes: &[Write<'_>]) -> Result<()> {
         if writes.iter().any(Write::must_sync) {
-            self.gate.pass(writes.len());
+            self.gate.pass();
         }
         self.disk.write(writes)
     }
@@ -104,60 +81,14 @@ impl Disk for GatedDisk {
     fn storage(&self) -> &MemoryStorage {
         self.disk.storage()
     }
-}
-
-/// A disk that fails permanently after `writes_left` writes.
-pub(crate) struct DyingDisk {
-    pub(crate) disk: SlowDisk,
-    pub(crate) writes_left: usize,
-    pub(crate) died: Arc<AtomicBool>,
-}
-
-impl Disk for DyingDisk {
-    fn write(&mut self, writes: &[Write<'_>]) -> Result<()> {
-        if self.writes_left == 0 {
-            self.died.store(true, Ordering::SeqCst);
-            return Err("no space left on the device".into());
-        }
-        self.writes_left -= 1;
-        self.disk.write(writes)
-    }
-
-    fn storage(&self) -> &MemoryStorage {
-        self.disk.storage()
-    }
-}
-
-/// Starts a node on a reliable network.
-pub(crate) fn start<M: StateMachine, D: Disk>(
-    node: Asynchronous<M>,
-    hands: Hands<M, D>,
-    network: &Network,
-    clock: &Clock,
-) -> Member<Asynchronous<M>> {
-    let (post, answers) = (network.clone(), network.clone());
-    Member::start_with(node, network, clock, move |node, lines| {
-        threads::run(node, &lines, hands, post, answers)
-    })
-}
-
-/// Ticks a single node until it is the leader.
-pub(crate) fn lead<M: StateMachine>(node: &Member<Asynchronous<M>>) {
-    let applied = |index| move |node: &Asynchronous<M>| node.status().applied == index;
-    node.wait_until("it has applied the founder's entry", applied(1))
-        .expect("in time");
-    let pass = |node: &mut Asynchronous<M>| (0..20).try_for_each(|_| node.tick());
-    node.ask(pass).expect("an answer").expect("ticks");
-    node.wait_until("it leads", applied(2)).expect("in time");
 }
 
 /// A two-node cluster in which the test acts as the leader, node 1. The follower, node 2, runs on
 /// threads and has a [`Gate`] on its disk.
-pub(crate) struct TestLeader<M: StateMachine> {
-    pub(crate) follower: Member<Asynchronous<M>>,
+pub(crate) struct TestLeader {
+    pub(crate) follower: Member<Asynchronous<Sum>>,
     pub(crate) gate: Gate,
-    pub(crate) storage: MemoryStorage,
-    pub(crate) network: Network,
+    network: Network,
     inbox: Receiver<Message>,
     _clock: Clock,
 }
@@ -166,25 +97,27 @@ pub(crate) struct TestLeader<M: StateMachine> {
 pub(crate) const FOUNDED: Index = 2;
 const TERM: Term = 2;
 
-impl<M: StateMachine> TestLeader<M> {
+impl TestLeader {
     /// Starts the follower. It has the bootstrap entries and knows the leader's term.
     pub(crate) fn new() -> Self {
-        TestLeader::with_clock(stopped_clock())
-    }
-
-    pub(crate) fn with_clock(clock: Clock) -> Self {
+        // This clock does not tick during a test.
+        let clock = Clock::start(Duration::from_secs(3600));
         let (network, gate) = (Network::default(), Gate::default());
+        let storage = MemoryStorage::new();
         let disk = GatedDisk {
-            disk: quick_disk(),
+            disk: SlowDisk {
+                storage: storage.clone(),
+                delay: Duration::ZERO,
+            },
             gate: gate.clone(),
         };
         let hands = Hands::new(disk, u64::MAX).expect("a new disk");
-        let storage = hands.disk.storage().clone();
-        let node = Asynchronous::found(2, &[1, 2], 1, storage.clone()).expect("a founder");
+        let node = Asynchronous::found(2, &[1, 2], 1, storage).expect("a founder");
+        let (post, answers) = (network.clone(), network.clone());
+        let run = move |node, lines| threads::run(node, &lines, hands, post, answers);
         let mut leader = TestLeader {
-            storage,
             inbox: network.open(1),
-            follower: start(node, hands, &network, &clock),
+            follower: Member::start_with(node, &network, &clock, run),
             gate,
             network,
             _clock: clock,
@@ -197,7 +130,7 @@ impl<M: StateMachine> TestLeader<M> {
         leader
     }
 
-    pub(crate) fn send(&mut self, body: MessageBody) {
+    fn send(&mut self, body: MessageBody) {
         let message = Message {
             from: 1,
             to: 2,
@@ -207,18 +140,7 @@ impl<M: StateMachine> TestLeader<M> {
         self.network.send(message).expect("node 2 has room");
     }
 
-    /// Sends a message if the follower's inbox has room. Returns whether the message was sent.
-    pub(crate) fn try_send(&mut self, body: MessageBody) -> bool {
-        let message = Message {
-            from: 1,
-            to: 2,
-            term: TERM,
-            body,
-        };
-        self.network.send(message).is_ok()
-    }
-
-    pub(crate) fn heartbeat(&mut self) {
+    fn heartbeat(&mut self) {
         self.send(MessageBody::Heartbeat {
             commit: 0,
             read: None,
@@ -231,7 +153,7 @@ impl<M: StateMachine> TestLeader<M> {
     }
 
     /// Returns the next message that matches `wanted`, discarding any before it.
-    pub(crate) fn receive(&self, wanted: impl Fn(&MessageBody) -> bool) -> MessageBody {
+    fn receive(&self, wanted: impl Fn(&MessageBody) -> bool) -> MessageBody {
         let deadline = Instant::now() + PATIENCE;
         loop {
             let message = self
@@ -255,14 +177,9 @@ impl<M: StateMachine> TestLeader<M> {
             other => panic!("the follower rejected the entries: {other:?}"),
         }
     }
-
-    /// Whether no message from the follower is waiting.
-    pub(crate) fn is_silent(&self) -> bool {
-        self.inbox.is_empty()
-    }
 }
 
-pub(crate) fn append_entries(prev: Index, commit: Index, numbers: &[u64]) -> MessageBody {
+fn append_entries(prev: Index, commit: Index, numbers: &[u64]) -> MessageBody {
     let entries = (prev + 1..).zip(numbers).map(|(index, number)| Entry {
         term: TERM,
         index,
@@ -275,13 +192,3 @@ pub(crate) fn append_entries(prev: Index, commit: Index, numbers: &[u64]) -> Mes
         entries: entries.collect::<Entries>(),
     }
 }
-
-/// The seeds to test: `0..CH09_SEEDS` if that variable is set, otherwise `0..usual`.
-pub(crate) fn seeds(usual: u64) -> std::ops::Range<u64> {
-    let asked = std::env::var("CH09_SEEDS").ok();
-    0..asked
-        .and_then(|number| number.parse().ok())
-        .unwrap_or(usual)
-}
-
-pub(crate) const VOTERS: [NodeId; 3] = [1, 2, 3];

@@ -1,17 +1,14 @@
-//! The claims of chapter 9.
-//!
-//! Tests that depend on event order run without threads. Some of the threaded tests use a disk that
-//! the test can block. No test sleeps for a fixed time.
+//! The demo's options and exit codes, and the tests that the reference on the `Ready` loop cites.
 
 mod apply_order;
-mod changes;
 mod command_line;
 mod disks;
-mod joining;
-mod overlap;
 mod promises;
 mod queues;
-mod restart;
-mod stopping;
-mod story;
 mod written;
+
+harness::the_program_follows_the_common_rules!(env!(
+    "CARGO_BIN_EXE_ch09-asynchronous-storage-writes"
+));
+
+const VOTERS: [raft_kernel::NodeId; 3] = [1, 2, 3];

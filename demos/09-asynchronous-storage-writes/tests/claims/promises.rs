@@ -9,7 +9,7 @@ use ch07_detour_change_state_machine::Sum;
 use ch09_asynchronous_storage_writes::{Asynchronous, Cluster, Hands, Lossy, SlowDisk, threads};
 use raft_kernel::{AppendOutcome, MemoryStorage, Message, MessageBody, Storage, VoteOutcome};
 
-use crate::disks::{VOTERS, seeds};
+use crate::VOTERS;
 
 /// Counts promises, and records any that were not yet on disk when they were sent.
 #[derive(Default)]
@@ -57,7 +57,7 @@ impl<P: Post> Post for Watched<P> {
 
 #[test]
 fn votes_and_acknowledgements_are_on_the_disk_before_they_are_sent() {
-    for seed in seeds(5) {
+    for seed in 0..5 {
         let record = Arc::new(Record::default());
         let mut cluster = Cluster::<Sum>::new(Duration::from_millis(1));
         for id in VOTERS {

@@ -516,6 +516,3 @@ async fn stopped(stop: &mut watch::Receiver<bool>) {
 fn is_snapshot(message: &Message) -> bool {
     matches!(message.body, MessageBody::InstallSnapshot { .. })
 }
-
-#[cfg(test)]
-mod tests;

@@ -3,8 +3,8 @@
 use std::io::{BufRead, BufReader};
 use std::process::Stdio;
 
-use crate::support::process::run;
-use crate::support::{listening, program};
+use crate::process::run;
+use crate::{listening, program};
 
 /// Checks that the program exits with code 2 and this error, and prints nothing to stdout.
 fn refuses(arguments: &[&str], why: &str) {

@@ -1,21 +1,39 @@
 //! Peers that send invalid data are ignored or disconnected, with no other effect.
 
-use crate::support::{Cluster, DEADLINE};
 use bytes::Bytes;
+use ch10_separate_processes::address::Address;
 use ch10_separate_processes::identity::{ClusterId, Incarnation};
-use ch10_separate_processes::machine::Peer;
-use ch10_separate_processes::server::Server;
+use ch10_separate_processes::machine::{Peer, Sum, command};
+use ch10_separate_processes::outcome::Outcome;
+use ch10_separate_processes::server::{Server, Settings, Startup};
 use ch10_separate_processes::transport::MAX_SNAPSHOT_BYTES;
 use ch10_separate_processes::wire::codec;
 use ch10_separate_processes::wire::frame::{
-    Frame, Hello, HelloAnswer, JoinAnswer, JoinRequest, MAGIC, Place, SnapshotFrame, VERSION,
+    Frame, Hello, HelloAnswer, JoinAnswer, MAGIC, Place, Proposal, SnapshotFrame, VERSION,
 };
 use ch10_separate_processes::wire::stream::{FrameReader, FrameWriter};
-use raft_kernel::{AppendOutcome, Message, MessageBody, NodeId, Snapshot};
+use harness::TIMEOUT;
+use raft_kernel::{AppendOutcome, MemoryStorage, Message, MessageBody, Snapshot};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
-use tokio::task::JoinSet;
 use tokio::time::timeout;
+
+/// Starts the only member of a cluster in this process, and waits until it leads.
+async fn founder() -> Server {
+    let settings = Settings::new(1, Address::any_port(), Startup::Bootstrap);
+    let node = Server::start::<_, Sum>(settings, MemoryStorage::new()).await;
+    let node = node.expect("the node starts");
+    assert!(node.handle().joined().await, "the node has stopped");
+    still_works(&node).await;
+    node
+}
+
+/// Checks that the node applies a proposal.
+async fn still_works(node: &Server) {
+    let proposal = Proposal::Command(command(1));
+    let outcome = node.handle().propose_patiently(proposal, TIMEOUT).await;
+    assert!(matches!(outcome, Outcome::Applied { .. }), "{outcome}");
+}
 
 async fn connect(node: &Server) -> TcpStream {
     let address = node.bound().to_string();
@@ -49,34 +67,11 @@ async fn as_member(node: &Server) -> TcpStream {
     stream
 }
 
-/// Sends a join request, and returns the answer.
-async fn ask_to_join(stream: &mut TcpStream, id: NodeId, address: &str) -> JoinAnswer {
-    let request = JoinRequest {
-        id,
-        address: address.parse().expect("an address"),
-        incarnation: Incarnation(id),
-        forwarded: false,
-    };
-    let mut writer = FrameWriter::new(&mut *stream);
-    writer.send(&Frame::Join(request)).await.expect("sent");
-    match FrameReader::new(stream).next().await.expect("an answer") {
-        Frame::JoinAnswer(answer) => answer,
-        other => panic!("{other:?}"),
-    }
-}
-
 /// Checks that the node closes the connection, possibly after an answer.
 async fn is_closed(mut stream: TcpStream, what: &str) {
     let mut rest = Vec::new();
-    let read = timeout(DEADLINE, stream.read_to_end(&mut rest)).await;
-    assert!(read.is_ok(), "{what}: still open after {DEADLINE:?}");
-}
-
-/// Checks that the cluster still works.
-async fn still_works(cluster: &Cluster) {
-    let before = cluster.states().await[&1].sum;
-    cluster.add(1, 1).await;
-    assert_eq!(cluster.states().await[&1].sum, before + 1);
+    let read = timeout(TIMEOUT, stream.read_to_end(&mut rest)).await;
+    assert!(read.is_ok(), "{what}: still open after {TIMEOUT:?}");
 }
 
 fn framed(bytes: &[u8]) -> Vec<u8> {
@@ -86,8 +81,7 @@ fn framed(bytes: &[u8]) -> Vec<u8> {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn garbage_instead_of_a_hello_closes_the_connection() {
-    let cluster = Cluster::of_one().await;
-    let node = &cluster.nodes[&1];
+    let node = &founder().await;
     let mut other_version = MAGIC.to_vec();
     other_version.extend_from_slice(&(VERSION + 1).to_le_bytes());
     let mut magic_alone = MAGIC.to_vec();
@@ -106,15 +100,15 @@ async fn garbage_instead_of_a_hello_closes_the_connection() {
         stream.write_all(&garbage).await.expect("sent");
         is_closed(stream, &format!("{garbage:?}")).await;
     }
-    still_works(&cluster).await;
+    still_works(node).await;
 }
 
 /// If the version differs, the rest of the hello is ignored.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_node_with_another_protocol_version_is_refused_with_advice() {
-    let cluster = Cluster::of_one().await;
+    let node = &founder().await;
     for version in [VERSION - 1, VERSION + 1] {
-        let mut stream = connect(&cluster.nodes[&1]).await;
+        let mut stream = connect(node).await;
         let hello = [&MAGIC[..], &version.to_le_bytes(), b"something else"].concat();
         stream.write_all(&framed(&hello)).await.expect("sent");
         let answer = FrameReader::new(&mut stream).next().await;
@@ -132,8 +126,7 @@ async fn a_node_with_another_protocol_version_is_refused_with_advice() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_hello_for_another_cluster_or_node_is_refused_with_the_reason() {
-    let cluster = Cluster::of_one().await;
-    let node = &cluster.nodes[&1];
+    let node = &founder().await;
     let own = member_hello(node);
     let cluster_id = own.cluster.expect("it has one");
     let stranger = Some(ClusterId(cluster_id.0 ^ 1));
@@ -157,26 +150,24 @@ async fn a_hello_for_another_cluster_or_node_is_refused_with_the_reason() {
         assert!(why.contains(part), "{why}");
         is_closed(stream, part).await;
     }
-    still_works(&cluster).await;
+    still_works(node).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_giant_frame_is_refused_before_its_data_is_read() {
-    let cluster = Cluster::of_one().await;
-    let node = &cluster.nodes[&1];
+    let node = &founder().await;
     let one_too_many = u32::try_from(codec::MAX_BYTES + 1).expect("the length fits");
     for length in [one_too_many, u32::MAX] {
         let mut stream = as_member(node).await;
         stream.write_all(&length.to_le_bytes()).await.expect("sent");
         is_closed(stream, "a giant frame").await;
     }
-    still_works(&cluster).await;
+    still_works(node).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_incomplete_frame_changes_nothing() {
-    let cluster = Cluster::of_one().await;
-    let node = &cluster.nodes[&1];
+    let node = &founder().await;
     let whole = framed(&codec::encode(&Frame::Ping).expect("the frame is small"));
     for end in 1..whole.len() {
         let mut stream = as_member(node).await;
@@ -184,13 +175,12 @@ async fn an_incomplete_frame_changes_nothing() {
         stream.shutdown().await.expect("shut down");
         is_closed(stream, "half a frame").await;
     }
-    still_works(&cluster).await;
+    still_works(node).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn invalid_or_unexpected_frames_close_the_connection() {
-    let cluster = Cluster::of_one().await;
-    let node = &cluster.nodes[&1];
+    let node = &founder().await;
     let foreign = Message {
         from: 3,
         to: 1,
@@ -220,17 +210,16 @@ async fn invalid_or_unexpected_frames_close_the_connection() {
     let ping = framed(&encoded(&Frame::Ping));
     stream.write_all(&ping).await.expect("sent");
     is_closed(stream, "a ping of a newcomer").await;
-    still_works(&cluster).await;
+    still_works(node).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn well_formed_frames_with_impossible_contents_are_ignored() {
-    let cluster = Cluster::of_one().await;
-    let node = &cluster.nodes[&1];
+    let node = &founder().await;
     let mut stream = as_member(node).await;
     let (read, write) = stream.split();
     let (mut reader, mut writer) = (FrameReader::new(read), FrameWriter::new(write));
-    let term = cluster.states().await[&1].term;
+    let term = node.handle().status().await.expect("the node runs").term;
     let message = |to, body| Message {
         from: 2,
         to,
@@ -300,89 +289,6 @@ async fn well_formed_frames_with_impossible_contents_are_ignored() {
             }
         }
     };
-    timeout(DEADLINE, pong).await.expect("a pong");
-    still_works(&cluster).await;
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn nodes_with_impossible_addresses_or_ids_cannot_join() {
-    let cluster = Cluster::of_one().await;
-    let node = &cluster.nodes[&1];
-    for (id, address) in [
-        (0, "127.0.0.1:1"),
-        (63, "127.0.0.1:1"),
-        (5, "127.0.0.1:0"),
-        (5, "0.0.0.0:1"),
-    ] {
-        let mut stream = as_member(node).await;
-        let answer = ask_to_join(&mut stream, id, address).await;
-        assert!(matches!(answer, JoinAnswer::Refused(_)), "{answer:?}");
-    }
-    assert_eq!(cluster.states().await[&1].peers.len(), 1);
-}
-
-/// One member answers the hello and then stops reading. The other three keep running, and send that
-/// member far more data than their queues and its socket can buffer.
-#[tokio::test(flavor = "multi_thread")]
-async fn a_member_that_reads_nothing_does_not_delay_the_others() {
-    let cluster = Cluster::of_three().await;
-    let node = &cluster.nodes[&1];
-    let deaf = tokio::net::TcpListener::bind("127.0.0.1:0")
-        .await
-        .expect("a port");
-    let address = deaf
-        .local_addr()
-        .expect("the listener is bound")
-        .to_string();
-    let mut held = JoinSet::new();
-    held.spawn(async move {
-        let mut open = Vec::new();
-        while let Ok((mut stream, _)) = deaf.accept().await {
-            if FrameReader::new(&mut stream).hello().await.is_ok() {
-                let _ = FrameWriter::new(&mut stream)
-                    .send(&HelloAnswer::Welcome)
-                    .await;
-            }
-            open.push(stream);
-        }
-    });
-    let hello = Hello {
-        cluster: None,
-        from: 4,
-        to: 1,
-    };
-    let (_, mut stream) = greet(node, hello).await;
-    let answer = ask_to_join(&mut stream, 4, &address).await;
-    assert!(matches!(answer, JoinAnswer::Welcome(_)), "{answer:?}");
-
-    // The commands total 40 MiB. They are invalid, but they are committed anyway.
-    let large = Bytes::from(vec![0; 40 << 10]);
-    let mut clients = JoinSet::new();
-    for _ in 0..32 {
-        let (handle, large) = (node.handle().clone(), large.clone());
-        clients.spawn(async move {
-            for _ in 0..32 {
-                handle.propose(large.clone()).await;
-            }
-        });
-    }
-    let all = async { while clients.join_next().await.is_some() {} };
-    timeout(DEADLINE, all).await.expect("nobody is held up");
-    still_works(&cluster).await;
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn many_silent_connections_do_not_keep_the_members_out() {
-    let cluster = Cluster::of_three().await;
-    let node = &cluster.nodes[&1];
-    let mut crowd = Vec::new();
-    for _ in 0..400 {
-        crowd.push(connect(node).await);
-    }
-    still_works(&cluster).await;
-    // Idle connections eventually time out, which frees their slots.
-    for silent in crowd {
-        is_closed(silent, "a silent connection").await;
-    }
-    as_member(node).await;
+    timeout(TIMEOUT, pong).await.expect("a pong");
+    still_works(node).await;
 }

@@ -1,7 +1,7 @@
 //! A node gives up on joining if it can never succeed.
 
-use crate::support::process::run;
-use crate::support::{listening, program};
+use crate::process::run;
+use crate::{listening, program};
 
 #[test]
 fn joining_with_the_wrong_member_id_ends_with_an_error_that_names_the_right_one() {

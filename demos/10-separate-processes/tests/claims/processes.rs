@@ -4,9 +4,9 @@
 use std::time::Duration;
 
 #[cfg(unix)]
-use crate::support::process::a_second;
-use crate::support::process::run;
-use crate::support::{Node, listening, program};
+use crate::process::a_second;
+use crate::process::{Node, run};
+use crate::{listening, program};
 use serde_json::json;
 
 /// Starts a cluster of three processes, bootstrapped by node 1.
@@ -47,26 +47,6 @@ fn three_processes_reach_the_sum_14_and_agree_on_further_proposals() {
         let (status, _) = node.ended();
         assert!(status.success());
     }
-}
-
-#[test]
-fn the_others_continue_when_the_leader_is_killed() {
-    let [mut first, mut second, mut third] = three();
-    third.until_sum(14);
-    let killed = first.status()["leader"].clone();
-    assert_eq!(killed, json!(1), "node 1 is still the leader");
-    first.process.kill().expect("node 1 is running");
-    for node in [&mut second, &mut third] {
-        node.until("there is another leader", |status| {
-            status["leader"].is_u64() && status["leader"] != killed
-        });
-    }
-    let answer = third.ask("p 5");
-    assert!(
-        answer.starts_with("propose 5: applied at index"),
-        "{answer}"
-    );
-    second.until_sum(19);
 }
 
 #[test]

@@ -1,13 +1,13 @@
-//! Nodes in their own processes, controlled through their prompts. Chapter 11 uses this for its own
-//! program.
+//! Nodes in their own processes, controlled through their prompts. The demos of chapters 11 and 12
+//! use this too.
 
 use std::ops::{Deref, DerefMut};
 use std::process::Command;
 use std::time::{Duration, Instant};
 
 use harness::Console;
-use harness::poll::blocking::{eventually, until};
-pub(crate) use harness::{TIMEOUT as DEADLINE, run};
+use harness::poll::blocking::eventually;
+pub(crate) use harness::run;
 use serde_json::Value;
 
 /// The prefix of the line that a node prints once it has joined.
@@ -72,11 +72,6 @@ impl Node {
 
     pub(crate) fn until_sum(&mut self, sum: u64) -> Value {
         self.until(&format!("the sum is {sum}"), |status| status["sum"] == sum)
-    }
-
-    /// Waits until the log contains this text.
-    pub(crate) fn until_logged(&mut self, what: &str) {
-        until(what, || self.log().contains(what).then_some(()));
     }
 
     /// Types a command that stops the node, and checks that it exits with code 0.

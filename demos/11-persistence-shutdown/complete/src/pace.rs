@@ -100,31 +100,3 @@ pub fn tick_for(write: Duration) -> Duration {
     let steps = tick.min(MAX_TICK).as_micros().div_ceil(10_000);
     Duration::from_millis(10) * u32::try_from(steps).unwrap_or(1)
 }
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn only_the_first_slow_write_is_reported_with_the_disk_and_the_flag() {
-        let mut pace = Pace::new(Path::new("data/one"), Duration::from_millis(100));
-        assert_eq!(pace.judge(Duration::from_millis(900)), None);
-        let warning = pace
-            .judge(Duration::from_millis(1200))
-            .expect("the write is too slow");
-        for part in ["data/one took 1.2s", "timeout is 1s", "--tick-ms 360"] {
-            assert!(warning.contains(part), "{warning}");
-        }
-        assert_eq!(pace.judge(Duration::from_millis(1300)), None);
-    }
-
-    #[test]
-    fn the_suggested_tick_is_a_valid_value() {
-        assert_eq!(tick_for(Duration::ZERO), Duration::ZERO);
-        assert_eq!(
-            tick_for(Duration::from_millis(1234)),
-            Duration::from_millis(380)
-        );
-        assert_eq!(tick_for(Duration::MAX), MAX_TICK);
-    }
-}

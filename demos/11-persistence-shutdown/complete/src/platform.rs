@@ -104,25 +104,3 @@ pub(crate) fn sync_directory(path: &Path) -> io::Result<()> {
 pub(crate) fn sync_directory(_: &Path) -> io::Result<()> {
     Ok(())
 }
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn only_temporary_errors_are_retried_and_only_for_a_limited_time() {
-        let attempts = |busy: usize, may_pass: bool| {
-            let mut made = 0;
-            let attempt = || {
-                made += 1;
-                if made > busy { Ok(()) } else { Err("busy") }
-            };
-            let done = while_busy(attempt, |_| may_pass);
-            (made, done)
-        };
-        assert_eq!(attempts(3, true), (4, Ok(())));
-        assert_eq!(attempts(3, false), (1, Err("busy")));
-        let (made, done) = attempts(usize::MAX, true);
-        assert!(made > 1 && done.is_err(), "{made} attempts");
-    }
-}

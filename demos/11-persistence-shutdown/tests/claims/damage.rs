@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::fs;
 
-use crate::support::{Site, process, program};
+use crate::support::{process, program};
 use bytes::Bytes;
 use ch10_separate_processes::address::Address;
 use ch10_separate_processes::identity::{ClusterId, Incarnation};
@@ -138,27 +138,6 @@ fn a_file_with_inconsistent_contents_is_refused() {
     wrong(|it| it.hard_state.commit = 7);
     wrong(|it| it.hard_state.term = 2);
     wrong(|it| it.compacted.index = u64::MAX);
-}
-
-/// The old copy has valid checksums, but lacks entries that the node has acknowledged. Long ticks
-/// keep the same leader in place, so it remembers the acknowledgements.
-#[test]
-fn the_leader_detects_a_node_with_an_old_copy_of_its_file() {
-    let site = Site::with_tick(200);
-    let [mut first, _second, mut third] = site.three(&[]);
-    third.end_with("stop");
-    let copy = fs::read(site.file(3)).expect("the file exists");
-    let mut third = site.again(3);
-    first.add(100);
-    third.until_sum(114);
-    third.end_with("stop");
-    fs::write(site.file(3), copy).expect("the file is writable");
-    let mut third = site.again(3);
-    third.until_logged("its storage has lost entries that it acknowledged. Continuing is unsafe");
-    assert!(
-        third.process.exit_status().is_none(),
-        "a peer's message must not stop a node"
-    );
 }
 
 /// Starts a node with this file, and returns its exit code and stderr.

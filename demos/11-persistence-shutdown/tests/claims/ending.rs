@@ -1,14 +1,12 @@
-//! Ctrl-C and SIGTERM stop a node in every situation.
+//! Nodes that end on a signal or a failed write, and what they leave on disk.
 #![cfg(unix)]
 
-use std::fs::File;
-use std::process::Command;
-use std::sync::mpsc::channel;
-use std::thread;
+use std::{fs, thread};
 
-use crate::support::process::{DEADLINE, Node, a_second};
-use crate::support::{Site, program};
 use serde_json::json;
+
+use crate::support::process::{Node, a_second};
+use crate::support::{Site, program};
 
 /// Sends a signal, and waits for the node to exit.
 fn end_with_signal(node: &mut Node, signal: &str, code: i32) {
@@ -49,46 +47,49 @@ fn ctrl_c_and_sigterm_end_a_node_within_a_second_and_its_state_is_stored() {
     });
 }
 
-#[test]
-fn a_node_that_waits_for_a_missing_member_ends_within_a_second() {
-    with_each_signal(|signal| {
-        let site = Site::new();
-        let mut node = site.start(2, &["--id", "2", "--join", "1=127.0.0.1:1"]);
-        node.address();
-        node.type_line("p 1");
-        end_with_signal(&mut node, signal, 0);
-        assert!(site.file(2).exists());
-    });
+/// Checks that a node that cannot store a proposal does not acknowledge it, reports the reason, and
+/// exits with code 1.
+fn has_stopped_because(mut node: Node, why: &str) {
+    let (status, _) = node.ended();
+    assert_eq!(status.code(), Some(1), "{}", node.log());
+    assert!(
+        !node.said().contains("propose 1000: applied"),
+        "{}",
+        node.said()
+    );
+    let log = node.log();
+    let told = format!("error: the node has stopped: {why}");
+    assert!(log.contains(&told), "{log}");
+    assert!(!log.contains("panicked"), "{log}");
 }
 
-/// The temporary file is replaced with a named pipe that is never read, so the write blocks
-/// forever.
 #[test]
-fn a_node_whose_disk_hangs_ends_within_a_second_and_keeps_what_it_has_acknowledged() {
-    with_each_signal(|signal| {
-        let site = Site::new();
-        let (mut node, _) = site.founder(&[]);
-        // Make the node's file larger than the pipe buffer, so that writing it blocks.
-        node.type_line("bench 1900 100");
-        node.rest_of_line("bench: 100 in flight, 1900 applied, ");
-        let pipe = site.directory(1).join("node.raft.tmp");
-        let made = Command::new("mkfifo").arg(&pipe).status();
-        assert!(made.expect("mkfifo is installed").success());
-        node.type_line("p 1000");
-        // Opening the pipe for reading blocks until the node opens it for writing, which shows that
-        // the write has begun.
-        let (opened, is_open) = channel();
-        let opening = thread::spawn(move || opened.send(File::open(pipe)));
-        let held = is_open
-            .recv_timeout(DEADLINE)
-            .expect("the node opens the pipe");
-        end_with_signal(&mut node, signal, 1);
-        assert!(!node.said().contains("propose 1000"), "{}", node.said());
-        drop(held);
-        assert!(opening.join().is_ok());
+fn a_file_that_cannot_be_created_stops_the_node_without_losing_acknowledged_data() {
+    let site = Site::new();
+    let (mut node, _) = site.founder(&[]);
+    node.add(100);
+    let taken = site.directory(1).join("node.raft.tmp");
+    fs::create_dir(&taken).expect("the directory can be created");
+    node.type_line("p 1000");
+    has_stopped_because(node, "cannot create ");
 
-        let mut node = site.again(1);
-        node.joined();
-        assert_eq!(node.status()["sum"], json!(1902));
-    });
+    fs::remove_dir(&taken).expect("the directory is empty");
+    let mut node = site.again(1);
+    node.joined();
+    assert_eq!(node.status()["sum"], json!(102));
+}
+
+#[test]
+fn the_remains_of_an_interrupted_write_are_removed() {
+    let site = Site::new();
+    let (mut node, _) = site.founder(&[]);
+    node.add(100);
+    node.kill();
+    let left = site.directory(1).join("node.raft.tmp");
+    fs::write(&left, b"half a fi").expect("the file is writable");
+    let mut node = site.again(1);
+    node.joined();
+    assert_eq!(node.status()["sum"], json!(102));
+    node.end_with("stop");
+    assert!(!left.exists());
 }

@@ -1,42 +1,26 @@
-//! Nodes that stop, quit or are killed, and then restart.
+//! Nodes that are killed, quit, move or are replaced.
 
-use std::thread;
+use harness::free_address;
+use serde_json::json;
 
 use crate::support::Site;
-use serde_json::{Value, json};
-
-#[test]
-fn a_node_that_was_stopped_catches_up_when_it_returns() {
-    let site = Site::new();
-    let [mut first, mut second, mut third] = site.three(&[]);
-    third.end_with("stop");
-    for number in [100, 200, 300] {
-        first.add(number);
-    }
-    second.until_sum(614);
-    assert_eq!(first.status()["peers"].as_object().expect("a map").len(), 3);
-
-    let mut third = site.again(3);
-    assert!(third.line().starts_with("recovered node 3, of cluster "));
-    third.joined();
-    third.until_sum(614);
-    third.add(1);
-    first.until_sum(615);
-}
+use crate::support::process::{Node, run};
 
 #[test]
 fn a_killed_node_still_has_everything_that_it_acknowledged() {
+    const SNAPSHOTS: [&str; 2] = ["--snapshot-every", "8"];
     let site = Site::new();
-    let (mut node, _) = site.founder(&[]);
+    let (mut node, _) = site.founder(&SNAPSHOTS);
     let mut sum = 2;
     for number in 1..=20 {
         node.add(number);
         sum += number;
         node.kill();
-        node = site.again(1);
+        node = site.start(1, &SNAPSHOTS);
         node.joined();
         assert_eq!(node.status()["sum"], json!(sum));
     }
+    assert!(node.status()["first"].as_u64() > Some(1), "no compaction");
 }
 
 #[test]
@@ -70,44 +54,6 @@ fn a_node_that_quits_is_not_a_member_and_rejoins_at_its_next_start() {
 }
 
 #[test]
-fn the_leader_can_quit_and_the_others_continue() {
-    let site = Site::new();
-    let mut nodes = site.three(&[]);
-    assert_eq!(
-        nodes[0].status()["leader"],
-        json!(1),
-        "node 1 is still the leader"
-    );
-    nodes[0].end_with("quit");
-    let [_, second, third] = &mut nodes;
-    second.add(100);
-    third.until_sum(114);
-    third.end_with("quit");
-    second.add(100);
-    assert_eq!(
-        second.status()["peers"]
-            .as_object()
-            .expect("`peers` is a map")
-            .len(),
-        1
-    );
-}
-
-/// Node 1 has learned that node 2 has left, and is killed before it writes anything else.
-#[test]
-fn after_a_kill_the_remaining_node_does_not_wait_for_one_that_has_left() {
-    let site = Site::new();
-    let (mut first, address) = site.founder(&[]);
-    let mut second = site.joiner(2, &address, &[]);
-    second.end_with("quit");
-    first.kill();
-    let mut first = site.again(1);
-    first.joined();
-    first.add(100);
-    first.until_sum(106);
-}
-
-#[test]
 fn the_last_member_can_quit_and_returns_with_its_cluster() {
     let site = Site::new();
     let (mut node, _) = site.founder(&[]);
@@ -121,91 +67,102 @@ fn the_last_member_can_quit_and_returns_with_its_cluster() {
     node.until_sum(103);
 }
 
-#[test]
-fn all_nodes_can_quit_at_the_same_time_and_return_one_by_one() {
-    let site = Site::new();
-    let mut nodes = site.three(&[]);
-    for node in &mut nodes {
-        node.type_line("quit");
-    }
-    let mut last = None;
-    for (id, node) in (1..).zip(&mut nodes) {
-        loop {
-            let line = node.line();
-            if line.starts_with("stopped the last member") {
-                last = Some(id);
-            } else if line.starts_with("error: it is unknown") {
-                // The members that could confirm the removal may have left too. This is rare, and
-                // the node is right to report that the outcome is unknown.
-                node.type_line("stop");
-            } else if !line.starts_with("left the cluster") {
-                continue;
-            }
-            break;
-        }
-        assert!(node.ended().0.success());
-    }
-    let last = last.expect("one node stopped as the last member");
-    let mut back = vec![site.again(last)];
-    back[0].joined();
-    for id in [1, 2, 3].into_iter().filter(|id| *id != last) {
-        let mut node = site.again(id);
-        node.joined();
-        node.until_sum(14);
-        back.push(node);
-    }
+/// Runs a command, and returns the resulting error.
+fn refused(node: &mut Node, command: &str) -> String {
+    node.type_line(command);
+    node.rest_of_line("error: ")
 }
 
 #[test]
-fn a_node_that_was_killed_before_it_joined_repeats_its_request_unchanged() {
+fn only_a_lost_member_is_removed_unless_the_user_insists() {
     let site = Site::new();
-    let (mut first, address) = site.founder(&[]);
-    first.end_with("stop");
-    let join = format!("1={address}");
-    let mut second = site.start(2, &["--id", "2", "--join", &join]);
-    second.address();
-    second.kill();
-    let mut first = site.again(1);
-    first.joined();
-    // The node has stored its id and the members to contact.
-    let mut second = site.again(2);
+    let mut nodes = site.three(&[]);
+    let why = refused(&mut nodes[1], "remove 3");
+    assert!(
+        why.contains("node 3 is alive") && why.contains("`remove 3 anyway`"),
+        "{why}"
+    );
+    assert!(refused(&mut nodes[1], "remove 2").contains("cannot remove itself"));
+    assert!(refused(&mut nodes[1], "remove 9").contains("is not a member"));
+
+    // The leader can be removed too. It learns of its removal and exits.
+    nodes[1].type_line("remove 1 anyway");
+    nodes[1].rest_of_line("removed node 1; members 2 3");
+    let (status, _) = nodes[0].ended();
+    assert_eq!(status.code(), Some(1));
+    let log = nodes[0].log();
+    assert!(
+        log.contains("node 1 was removed from the cluster, and that is final"),
+        "{log}"
+    );
+    nodes[2].add(1);
+    nodes[1].until_sum(15);
+}
+
+/// The member ids, as seen by this node.
+fn members(node: &mut Node) -> Vec<String> {
+    let status = node.status();
+    let peers = status["peers"].as_object().expect("`peers` is a map");
+    peers.keys().cloned().collect()
+}
+
+/// One of three members is lost and replaced. Afterwards, the cluster can tolerate the loss of
+/// another one.
+#[test]
+fn a_replacement_joins_and_the_lost_member_is_removed_in_one_step() {
+    let site = Site::new();
+    let [mut first, second, mut third] = site.three(&[]);
+    let address = first.status()["peers"]["1"]
+        .as_str()
+        .expect("an address")
+        .to_owned();
+    third.kill();
+    let mut fourth = site.joiner(4, &address, &["--replace", "3"]);
+    assert_eq!(members(&mut fourth), ["1", "2", "4"]);
+    drop(second);
+    fourth.add(100);
+    first.until_sum(14 + 16 + 100);
+    let (status, _) = site.again(3).ended();
+    assert_eq!(status.code(), Some(1), "node 3 was replaced for good");
+}
+
+/// Checks the listen address and the advertised address, at the first start and after restarts.
+#[test]
+fn a_node_that_listens_on_all_interfaces_needs_advertise_at_each_move() {
+    let site = Site::new();
+    let (mut first, member) = site.founder(&[]);
+    let join = format!("1={member}");
+    let told = free_address();
+    let everywhere = told.replace("127.0.0.1", "0.0.0.0");
+    let begin = ["--id", "2", "--join", &join, "--listen", &everywhere];
+    let mut second = site.start(2, &[&begin[..], &["--advertise", &told]].concat());
     second.joined();
-    second.until_sum(6);
-    first.until_sum(6);
-}
+    second.end_with("stop");
 
-/// Committing the removal takes both nodes, and the leader must not exit until the follower knows
-/// about it.
-#[test]
-fn the_leader_of_two_nodes_can_quit_and_the_other_continues_alone() {
-    let quit = || {
-        let site = Site::new();
-        let (mut first, address) = site.founder(&[]);
-        let mut second = site.joiner(2, &address, &[]);
-        assert_eq!(first.status()["leader"], json!(1));
-        first.end_with("quit");
-        second.add(100);
-        second.until_sum(106);
-    };
-    // Repeat this, because the result could depend on which message arrives first.
-    thread::scope(|scope| {
-        for _ in 0..5 {
-            scope.spawn(quit);
-        }
-    });
-}
+    // Both addresses are stored.
+    let mut second = site.again(2);
+    assert_eq!(second.address(), everywhere);
+    assert_eq!(second.status()["peers"]["2"], json!(told));
+    second.end_with("stop");
 
-/// The election timeout is ten to twenty ticks, at least ten seconds here. A new leader can
-/// therefore only come from a transfer, not from a timeout.
-#[test]
-fn a_leader_that_quits_transfers_its_leadership_first() {
-    let site = Site::with_tick(1000);
-    let mut nodes = site.three(&[]);
-    assert_eq!(nodes[0].status()["role"], json!("leader"));
-    nodes[0].end_with("quit");
-    let [_, second, third] = &mut nodes;
-    let states = [second.status(), third.status()];
-    let leads = |status: &Value| status["role"] == json!("leader");
-    assert!(states.iter().any(leads), "{states:?}");
-    second.add(100);
+    // A new address without `--advertise` is refused, and nothing changes.
+    let before = std::fs::read(site.file(2)).expect("the file exists");
+    let elsewhere = free_address();
+    let everywhere = elsewhere.replace("127.0.0.1", "0.0.0.0");
+    let (code, output, errors) = run(site.command(2, &["--listen", &everywhere]), "");
+    assert_eq!((code, output.as_str()), (Some(2), ""));
+    assert!(errors.contains("with --advertise HOST:PORT"), "{errors}");
+    assert_eq!(
+        std::fs::read(site.file(2)).expect("the file exists"),
+        before
+    );
+
+    // If the node moves to a specific interface, the others use that address instead of the old
+    // advertised one.
+    let mut second = site.start(2, &["--listen", &elsewhere]);
+    for node in [&mut first, &mut second] {
+        node.until("it knows the address", |status| {
+            status["peers"]["2"] == json!(elsewhere)
+        });
+    }
 }

@@ -1,15 +1,8 @@
 //! Nodes in their own processes, each with a data directory, controlled through their prompts.
-#![allow(dead_code)] // No test program uses all of it.
 
-// The test helpers from chapter 10.
-#[path = "../../../10-separate-processes/tests/support/cluster.rs"]
-pub(crate) mod cluster;
-#[path = "../../../10-separate-processes/tests/support/network.rs"]
-pub(crate) mod network;
 #[path = "../../../10-separate-processes/tests/support/process.rs"]
+#[allow(dead_code, reason = "the demos of chapters 10 and 12 use the rest")]
 pub(crate) mod process;
-
-pub(crate) mod clients;
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -19,7 +12,7 @@ use process::Node;
 use tempfile::TempDir;
 
 /// A shorter tick than the default.
-const TICK_MS: u32 = 20;
+const TICK_MS: &str = "20";
 
 /// Returns a command that runs this chapter's program.
 pub(crate) fn program(directory: Option<&Path>, arguments: &[&str]) -> Command {
@@ -35,19 +28,12 @@ pub(crate) fn program(directory: Option<&Path>, arguments: &[&str]) -> Command {
 /// The parent directory for the nodes of a cluster.
 pub(crate) struct Site {
     root: TempDir,
-    tick_ms: u32,
 }
 
 impl Site {
     pub(crate) fn new() -> Self {
-        Site::with_tick(TICK_MS)
-    }
-
-    /// Creates a site whose nodes tick every `tick_ms` milliseconds.
-    pub(crate) fn with_tick(tick_ms: u32) -> Self {
         Site {
             root: tempfile::tempdir().expect("a temporary directory"),
-            tick_ms,
         }
     }
 
@@ -62,7 +48,7 @@ impl Site {
     /// The command that runs a node in its directory.
     pub(crate) fn command(&self, id: u64, arguments: &[&str]) -> Command {
         let mut command = program(Some(&self.directory(id)), arguments);
-        command.args(["--tick-ms", &self.tick_ms.to_string()]);
+        command.args(["--tick-ms", TICK_MS]);
         command.env("RUST_LOG", "info");
         command
     }

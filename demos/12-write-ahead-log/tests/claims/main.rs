@@ -1,5 +1,4 @@
-//! The tests of this crate, with one module per subject. They share one binary, because linking one
-//! per module would take longer than running the tests.
+//! The demo's options, prompt and exit codes, `--check`, and the conversion of chapter 11's files.
 
 // Drives the programs from chapter 10 onwards through their prompts.
 #[path = "../../../10-separate-processes/tests/support/process.rs"]

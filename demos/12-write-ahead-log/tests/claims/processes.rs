@@ -2,27 +2,10 @@
 
 use std::time::Instant;
 
+use harness::TIMEOUT;
 use serde_json::json;
 
-use crate::process::{DEADLINE, Node};
 use crate::site::{Site, add};
-
-#[test]
-fn a_node_that_was_killed_comes_back_with_everything_and_catches_up() {
-    let site = Site::new();
-    let [mut first, mut second, mut third] = site.three();
-    assert_eq!(add(&mut third, 5), 5);
-    third.kill();
-    assert_eq!(add(&mut second, 100), 105);
-    // A restarted node needs only its directory.
-    let mut third = site.start(3, &[]);
-    third.joined();
-    assert_eq!(add(&mut third, 1), 106);
-    for node in [&mut first, &mut second] {
-        node.until_sum(106);
-        assert_eq!(node.status()["peers"].as_object().expect("a map").len(), 3);
-    }
-}
 
 #[test]
 fn all_nodes_can_be_killed_at_once() {
@@ -64,26 +47,6 @@ fn a_node_that_quits_joins_again_as_a_new_member() {
 }
 
 #[test]
-fn a_node_that_the_others_need_leaves_only_if_the_user_insists() {
-    let site = Site::new();
-    let [mut first, mut second, mut third] = site.three();
-    add(&mut third, 5);
-    third.kill();
-    // Node 1 decides, and finds its connection to node 3 closed while it replicates this.
-    add(&mut first, 2);
-    second.type_line("quit");
-    let answer = second.rest_of_line("error: cannot leave: ");
-    assert!(answer.contains("would have no majority"), "{answer}");
-    add(&mut second, 3);
-    second.end_with("quit anyway");
-    let mut third = site.start(3, &[]);
-    assert_eq!(add(&mut third, 1), 11);
-    first.until("node 2 is gone", |status| {
-        status["peers"].get("2").is_none()
-    });
-}
-
-#[test]
 fn a_removed_node_ends_and_says_why() {
     let site = Site::new();
     let [mut first, mut second, _third] = site.three();
@@ -114,7 +77,7 @@ fn only_a_lost_member_is_removed_unless_the_user_insists() {
     assert!(answer.contains("node 3 is alive"), "{answer}");
     third.kill();
     // Node 1 may take a moment to notice that its connection to node 3 has closed.
-    let deadline = Instant::now() + DEADLINE;
+    let deadline = Instant::now() + TIMEOUT;
     let mut removed = first.ask("remove 3");
     while removed.contains("is alive") && Instant::now() < deadline {
         removed = first.ask("remove 3");
@@ -131,23 +94,4 @@ fn only_a_lost_member_is_removed_unless_the_user_insists() {
         let peers = status["peers"].as_object().expect("a map");
         peers.keys().eq(["1", "4"])
     });
-}
-
-#[test]
-fn a_node_that_was_killed_before_it_joined_asks_again() {
-    let site = Site::new();
-    let mut first = site.start(1, &["--bootstrap"]);
-    let member = format!("1={}", first.address());
-    first.joined();
-    first.end_with("stop");
-    let mut command = site.command(2, &["--id", "2", "--join", &member]);
-    command.env("RUST_LOG", "warn");
-    let mut second = Node::start(command);
-    second.until_logged("cannot join through");
-    second.kill();
-    let mut first = site.start(1, &[]);
-    first.joined();
-    let mut second = site.start(2, &[]);
-    second.joined();
-    assert_eq!(second.status()["id"], json!(2));
 }

@@ -1,7 +1,6 @@
-//! The claims of chapter 13, tested with real processes and real HTTP.
+//! The demo's options, exit codes and HTTP interface, tested with real processes and real HTTP.
 
 mod command_line;
-mod connections;
 mod demo;
 mod nodes;
 mod requests;

@@ -6,8 +6,8 @@ use std::process::Command;
 use axum::body::{Body, to_bytes};
 pub(crate) use axum::http::Method;
 use axum::http::{HeaderMap, Request, StatusCode};
-use harness::Console;
-pub(crate) use harness::{TIMEOUT as DEADLINE, poll::until};
+pub(crate) use harness::poll::until;
+use harness::{Console, TIMEOUT};
 use hyper::client::conn::http1::handshake;
 use hyper_util::rt::TokioIo;
 use tempfile::TempDir;
@@ -18,6 +18,7 @@ use tokio::time::timeout;
 /// Returns a command that runs this chapter's program.
 pub(crate) fn program(arguments: &[&str]) -> Command {
     let mut command = Command::new(env!("CARGO_BIN_EXE_ch13-replicated-calculator"));
+    command.env("NO_DEMO_NOTICE", "1");
     command.args(arguments).env("RUST_LOG", "error");
     command
 }
@@ -126,7 +127,7 @@ pub(crate) async fn ask(
     for (name, value) in [("Host", http)].iter().chain(headers) {
         request = request.header(*name, *value);
     }
-    let answer = timeout(DEADLINE, sender.send_request(request.body(Body::empty())?)).await??;
+    let answer = timeout(TIMEOUT, sender.send_request(request.body(Body::empty())?)).await??;
     let (parts, body) = answer.into_parts();
     let body = to_bytes(Body::new(body), 1 << 20).await?;
     Ok(Answer {

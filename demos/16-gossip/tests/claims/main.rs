@@ -1,4 +1,6 @@
-//! The claims of chapter 16.
+//! The demo's options and exit codes.
+//!
+//! `cluster` also tests `raft-kv-gossip` on real members, which that crate's own tests do not have.
 
 mod cluster;
 mod program;

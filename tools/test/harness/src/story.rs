@@ -1,15 +1,10 @@
-//! The tests that the programs of chapters 01 to 09 have in common. Each prints a story.
+//! The tests that the demos of chapters 01 to 09 have in common. Each prints a story.
 //!
 //! [`the_program_follows_the_common_rules`](crate::the_program_follows_the_common_rules) calls
 //! these functions.
 
 use std::path::Path;
 use std::process::{Command, Output};
-use std::sync::OnceLock;
-
-/// The width of a code block in the book, in characters. Longer lines force readers to scroll
-/// sideways.
-const WIDTH: usize = 96;
 
 /// Defines the tests for the program at this path.
 #[macro_export]
@@ -20,11 +15,6 @@ macro_rules! the_program_follows_the_common_rules {
         #[test]
         fn the_same_seed_prints_the_same_story() {
             $crate::story::the_same_seed_prints_the_same_story($program);
-        }
-
-        #[test]
-        fn no_line_of_the_story_is_wider_than_the_books_page() {
-            $crate::story::no_line_of_the_story_is_wider_than_the_books_page($program);
         }
 
         #[test]
@@ -82,29 +72,13 @@ fn run(program: &str, args: &[&str]) -> Output {
         .expect("the chapter's program starts")
 }
 
-/// The program's output for seed 7. The tests share one run, because a story can take seconds.
-fn story(program: &str) -> &'static Output {
-    static STORY: OnceLock<Output> = OnceLock::new();
-    STORY.get_or_init(|| run(program, &["--seed", "7"]))
-}
-
 /// Runs the program twice with one seed, and compares the output.
 pub fn the_same_seed_prints_the_same_story(program: &str) {
     let again = run(program, &["--seed=7"]);
-    let one = story(program);
+    let one = run(program, &["--seed", "7"]);
     assert!(one.status.success(), "{one:?}");
     assert!(!one.stdout.is_empty());
     assert_eq!(one.stdout, again.stdout);
-}
-
-/// Checks that the story fits into a code block of the book.
-pub fn no_line_of_the_story_is_wider_than_the_books_page(program: &str) {
-    let printed = str::from_utf8(&story(program).stdout).expect("a story is text");
-    let wider: Vec<&str> = printed
-        .lines()
-        .filter(|line| line.chars().count() > WIDTH)
-        .collect();
-    assert!(wider.is_empty(), "{wider:#?}");
 }
 
 /// Checks the output and the exit code of `--help`.

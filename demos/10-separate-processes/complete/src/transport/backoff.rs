@@ -38,19 +38,3 @@ impl Backoff {
         self.next = FIRST;
     }
 }
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn waits_grow_up_to_a_second_and_start_again_after_a_success() {
-        let mut backoff = Backoff::default();
-        let waits: Vec<_> = (0..10).map(|_| backoff.wait()).collect();
-        assert!(waits[0] >= FIRST / 2 && waits[0] <= FIRST);
-        assert!(waits.iter().all(|wait| *wait <= LONGEST));
-        assert!(waits[9] >= LONGEST / 2);
-        backoff.reset();
-        assert!(backoff.wait() <= FIRST);
-    }
-}

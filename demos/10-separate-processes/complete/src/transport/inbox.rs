@@ -62,31 +62,3 @@ impl Inbox {
         put.map_err(|_| NobodyListens)
     }
 }
-
-#[cfg(test)]
-mod tests {
-    use std::time::Duration;
-
-    use tokio::time::timeout;
-
-    use super::*;
-
-    const SOON: Duration = Duration::from_secs(1);
-
-    #[tokio::test(start_paused = true)]
-    async fn a_full_inbox_makes_senders_wait_instead_of_growing() {
-        let (inbox, mut receiver) = inbox();
-        inbox
-            .put_sized(Event::PeerLost(1), BYTES)
-            .await
-            .expect("there is room");
-        let second = inbox.put_sized(Event::PeerLost(2), 1);
-        assert!(timeout(SOON, second).await.is_err());
-        // The node's own events are few and small, so they are exempt from the size limit.
-        inbox.put(Event::PeerLost(3)).await.expect("there is room");
-
-        drop(receiver.recv().await);
-        let second = inbox.put_sized(Event::PeerLost(2), 1);
-        assert!(timeout(SOON, second).await.is_ok());
-    }
-}

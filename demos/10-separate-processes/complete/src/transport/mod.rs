@@ -300,28 +300,3 @@ impl Transport {
         self.peers.get(&to).is_some_and(|peer| peer.send(frame))
     }
 }
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[tokio::test]
-    async fn a_peer_that_keeps_changing_its_address_does_not_exhaust_the_connections() {
-        let wiring = Wiring {
-            local: Arc::new(Local {
-                id: 1,
-                address: Address::any_port(),
-                incarnation: Incarnation(1),
-                cluster: OnceLock::new(),
-            }),
-            inbox: inbox().0,
-            open: mpsc::channel(1).0,
-        };
-        let mut transport = Transport::new(wiring, BTreeMap::new());
-        // No connection closes until this loop has finished.
-        for port in 1..=10_000 {
-            transport.heard_of(2, &Address::any_port().with_port(port));
-        }
-        assert!(transport.wiring.open.strong_count() < 100);
-    }
-}

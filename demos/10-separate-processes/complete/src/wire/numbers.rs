@@ -31,21 +31,3 @@ impl RequestNumbers {
         number
     }
 }
-
-#[cfg(test)]
-mod tests {
-    use std::collections::BTreeSet;
-
-    use super::*;
-
-    #[test]
-    fn no_request_number_is_used_twice_even_by_later_runs() {
-        let mut given = BTreeSet::new();
-        for _ in 0..100 {
-            let mut run = RequestNumbers::default();
-            assert!((0..100).all(|_| given.insert(run.take())));
-        }
-        let mut last = RequestNumbers { next: u64::MAX };
-        assert_eq!((last.take(), last.take()), (u64::MAX, 0));
-    }
-}

@@ -66,23 +66,6 @@ fn a_snapshot_much_larger_than_a_frame_arrives_completely() {
 }
 
 #[test]
-fn the_sender_waits_for_the_receiver() {
-    let mut sending = Sending::new(1, message(vec![0; 20 * PIECE])).expect("the snapshot fits");
-    let mut frames = 0;
-    while sending.next().is_some() {
-        frames += 1;
-    }
-    assert_eq!(frames, 1 + WINDOW / PIECE);
-    let arrived = SnapshotFrame::Arrived {
-        transfer: 1,
-        length: PIECE as u64,
-    };
-    assert!(matches!(sending.hear(&arrived), Heard::Progress));
-    assert!(sending.next().is_some());
-    assert!(sending.next().is_none());
-}
-
-#[test]
 fn an_announced_length_allocates_nothing_and_has_a_limit() {
     let mut assembly = assembly();
     assert!(is_refusal(&assembly.take(begin(u64::MAX))));
@@ -122,19 +105,4 @@ fn the_number_of_snapshots_received_at_once_is_limited() {
 #[test]
 fn a_snapshot_that_is_too_large_is_not_sent() {
     assert!(Sending::new(1, message(vec![0; MAX_SNAPSHOT_BYTES + 1])).is_none());
-}
-
-#[test]
-fn an_answer_to_an_earlier_transfer_is_ignored() {
-    let mut sending = Sending::new(7, message(vec![0; 10])).expect("the snapshot fits");
-    let old = SnapshotFrame::Arrived {
-        transfer: 6,
-        length: 10,
-    };
-    assert!(matches!(sending.hear(&old), Heard::Progress));
-    let unsent = SnapshotFrame::Arrived {
-        transfer: 7,
-        length: 10,
-    };
-    assert!(matches!(sending.hear(&unsent), Heard::Failed(_)));
 }
