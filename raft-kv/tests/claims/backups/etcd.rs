@@ -4,7 +4,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use harness::needs;
+use harness::{Console, needs};
 use raft_kv_server::proto::etcdserverpb::kv_client::KvClient;
 use raft_kv_server::proto::etcdserverpb::request_op::Request;
 use raft_kv_server::proto::etcdserverpb::{RequestOp, TxnRequest};
@@ -117,6 +117,27 @@ impl Etcd {
             // Leave out the remaining time.
             lease.split(", ").step_by(2).collect(),
         ]
+    }
+
+    /// Copies all keys with `make-mirror`, as "Moving to etcd and back" describes.
+    async fn mirror(&self, from: &Member, to: &Member) {
+        let arrival = async |key: &str| {
+            let value = || self.try_ctl(to, &format!("get {key}")).ok();
+            until(key, async || value().filter(|value| !value.is_empty())).await;
+        };
+        let mut command = Command::new(self.programs.join("etcdctl"));
+        command.args(["--endpoints", &from.client, "make-mirror", &to.client]);
+        let mirror = Console::start(command);
+        arrival("address").await;
+        // While the mirror runs, a client still uses the old server.
+        for command in ["put color green", "del size", "put zz-moved yes"] {
+            self.ctl(from, command);
+        }
+        // Changes arrive in order, so it is enough to wait for the last one.
+        arrival("zz-moved").await;
+        drop(mirror);
+        let keys = |member| self.ctl(member, "get --from-key a");
+        assert_eq!(keys(from), keys(to));
     }
 
     async fn fill(&self, etcd: &Member) {
@@ -236,6 +257,38 @@ async fn data_moves_from_a_recent_etcd_and_back() {
 async fn data_moves_from_the_installed_etcd_and_back() {
     if let Some(etcd) = needs::program("etcd").and_then(|it| Etcd::at(&it)) {
         etcd.round_trip().await;
+    }
+}
+
+#[tokio::test]
+async fn make_mirror_moves_keys_to_etcd_and_back_but_no_leases() {
+    let Some(etcd) = needs::program("etcd").and_then(|it| Etcd::at(&it)) else {
+        return;
+    };
+    let [mut first, mut last] = ["first", "last"].map(|name| etcd.sandbox.plain(name, ""));
+    first.start().await;
+    last.start().await;
+    let between = etcd.start("between", None).await;
+
+    let granted = etcd.ctl(&first, "lease grant 600");
+    let lease = granted.split_whitespace().nth(1).unwrap();
+    etcd.ctl(&first, &format!("put --lease={lease} address here"));
+    etcd.ctl(&first, "put color blue");
+    etcd.ctl(&first, "put size 7");
+    etcd.mirror(&first, &between).await;
+
+    etcd.ctl(&between, "put size 8");
+    etcd.ctl(&between, "del zz-moved");
+    etcd.mirror(&between, &last).await;
+
+    let is_leased = |member| {
+        etcd.ctl(member, "get address -w json")
+            .contains("\"lease\"")
+    };
+    assert!(is_leased(&first));
+    for member in [&between, &last] {
+        assert!(!is_leased(member));
+        assert!(!etcd.ctl(member, "lease list").contains(lease));
     }
 }
 

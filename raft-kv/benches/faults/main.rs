@@ -1,21 +1,24 @@
-//! Runs three members with TLS under load, injects faults, and records their metrics for the book.
-//! Needs Linux.
+//! Runs three members with TLS under load, injects faults, and records their metrics. Needs Linux.
 //!
 //! ```text
-//! cargo bench -p ch17-running-it-for-others --bench faults -- incidents      needs strace
-//! cargo bench -p ch17-running-it-for-others --bench faults -- soak [MINUTES]
+//! cargo bench -p raft-kv --bench faults -- incidents      needs strace
+//! cargo bench -p raft-kv --bench faults -- soak [MINUTES]
 //! ```
 
 mod incidents;
 mod load;
 mod soak;
 #[allow(dead_code, reason = "the tests use the rest")]
-#[path = "../../../../raft-kv/tests/claims/support.rs"]
+#[path = "../../tests/claims/support.rs"]
 mod support;
 
 use std::process::ExitCode;
 
-const COMMAND: &str = "cargo bench -p ch17-running-it-for-others --bench faults --";
+const COMMAND: &str = concat!(
+    "cargo bench -p ",
+    env!("CARGO_PKG_NAME"),
+    " --bench faults --"
+);
 
 /// The number of bytes in a MiB.
 const MIB: f64 = 1_048_576.0;

@@ -4,8 +4,8 @@
 use std::process::{Child, Command};
 use std::time::Duration;
 
-use ch15_etcd_clients::proto::etcdserverpb::CompactionRequest;
-use ch15_etcd_clients::proto::etcdserverpb::kv_client::KvClient;
+use raft_kv_server::proto::etcdserverpb::CompactionRequest;
+use raft_kv_server::proto::etcdserverpb::kv_client::KvClient;
 use tokio::time::interval;
 
 use crate::support::{Member, Sandbox, output, sample};

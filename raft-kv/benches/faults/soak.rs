@@ -6,8 +6,8 @@
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
-use ch15_etcd_clients::proto::etcdserverpb::maintenance_client::MaintenanceClient;
-use ch15_etcd_clients::proto::etcdserverpb::{HashKvRequest, SnapshotRequest};
+use raft_kv_server::proto::etcdserverpb::maintenance_client::MaintenanceClient;
+use raft_kv_server::proto::etcdserverpb::{HashKvRequest, SnapshotRequest};
 use tokio::time::{Instant, sleep, sleep_until};
 
 use crate::support::{Member, Sandbox, http};

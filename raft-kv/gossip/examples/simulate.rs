@@ -1,4 +1,4 @@
-//! Simulates up to a thousand nodes, and prints the measurements in the format of the book's data.
+//! Simulates up to a thousand nodes, and prints the measurements as CSV.
 
 // All counts are far below 2^52.
 #![allow(clippy::cast_precision_loss)]
@@ -8,9 +8,9 @@ use std::f64::consts::E;
 use std::io::{self, Write};
 use std::time::Duration;
 
-use ch16_gossip::simulation::{PERIOD, Simulation};
-use ch16_gossip::swim::{INDIRECT_PINGS, Output, Swim};
 use clap::{Parser, ValueEnum};
+use raft_kv_gossip::simulation::{PERIOD, Simulation};
+use raft_kv_gossip::swim::{INDIRECT_PINGS, Output, Swim};
 
 const SIZES: [u64; 5] = [4, 16, 64, 256, 1000];
 const NODES: u64 = 1000;
@@ -43,7 +43,8 @@ fn main() -> io::Result<()> {
     let Cli { experiment, seed } = Cli::parse();
     let name = format!("{experiment:?}").to_lowercase();
     let out = &mut io::stdout();
-    let command = "cargo run --release -p ch16-gossip --example measure";
+    let (package, example) = (env!("CARGO_PKG_NAME"), env!("CARGO_CRATE_NAME"));
+    let command = format!("cargo run --release -p {package} --example {example}");
     writeln!(out, "# command: {command} -- {name} --seed {seed}")?;
     match experiment {
         Experiment::Detection => detection(out, seed),

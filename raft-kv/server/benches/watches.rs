@@ -1,6 +1,6 @@
 //! Measures how much watches slow down writes.
 //!
-//! `cargo bench -p ch15-etcd-clients` starts a member in this process, with its files under the
+//! `cargo bench -p raft-kv-server` starts a member in this process, with its files under the
 //! working directory, and writes one key repeatedly. The measurements are interleaved, so that
 //! background load affects them all equally.
 
@@ -11,9 +11,10 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
-use ch14_key_value_store::api::{Command, Keys, Put};
-use ch15_etcd_clients::member::{Member, PATIENCE};
-use ch15_etcd_clients::watch::{Hub, Limits, News};
+use raft_kv_server::limits::REQUEST_TIMEOUT;
+use raft_kv_server::member::Member;
+use raft_kv_server::watch::{Hub, Limits, News};
+use raft_kv_store::api::{Command, Keys, Put};
 use raft_node::Node;
 
 /// The number of times that each measurement is repeated.
@@ -123,7 +124,10 @@ fn percentile(times: &mut [f64], percent: usize) -> f64 {
 }
 
 async fn run(directory: &Path) -> Result<(), Box<dyn Error>> {
-    let node = Node::open(directory).patience(PATIENCE).start().await?;
+    let node = Node::open(directory)
+        .patience(REQUEST_TIMEOUT)
+        .start()
+        .await?;
     let member = Member::new(node).await?;
     let hub = Hub::start(member.reader().clone(), Limits::default());
     let mut all = LOADS.map(|_| (Vec::new(), Duration::ZERO));
@@ -140,7 +144,7 @@ async fn run(directory: &Path) -> Result<(), Box<dyn Error>> {
         ROUNDS * WRITES,
         std::thread::available_parallelism().map_or(1, usize::from)
     );
-    println!("# command: cargo bench -p ch15-etcd-clients");
+    println!("# command: cargo bench -p {}", env!("CARGO_PKG_NAME"));
     println!("during the writes,median,99th percentile,watches done after");
     for (load, (mut times, longest)) in LOADS.iter().zip(all) {
         println!(

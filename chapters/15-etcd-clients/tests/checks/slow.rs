@@ -22,15 +22,15 @@ use tonic::transport::{Channel, Endpoint};
 use tonic::{Code, Status, Streaming};
 
 /// A running `small-etcd`. Dropping it kills the process, as `kill -9` does.
-pub(crate) struct Server {
+struct Server {
     _process: Console,
     /// The address for other nodes.
     address: String,
-    pub(crate) clients: String,
+    clients: String,
 }
 
 impl Server {
-    pub(crate) fn start(directory: &Path, join: Option<&Server>) -> Self {
+    fn start(directory: &Path, join: Option<&Server>) -> Self {
         Server::wait_for(Server::spawn(directory, join))
     }
 

@@ -1,6 +1,6 @@
 //! Measures how fast the store writes and reads, with few keys and with many.
 //!
-//! `cargo bench -p ch14-key-value-store` prints the results as CSV. To use other key counts, pass
+//! `cargo bench -p raft-kv-store` prints the results as CSV. To use other key counts, pass
 //! them as arguments, such as `-- 10000000`. The store's file is in the working directory, because
 //! the system's temporary directory may be in memory.
 
@@ -10,8 +10,8 @@ use std::process::ExitCode;
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
-use ch14_key_value_store::Store;
-use ch14_key_value_store::api::{Command, Keys, Put, Range};
+use raft_kv_store::Store;
+use raft_kv_store::api::{Command, Keys, Put, Range};
 
 /// The default key counts.
 const KEYS: [u64; 2] = [10_000, 1_000_000];
@@ -169,7 +169,7 @@ fn main() -> ExitCode {
         "# note: Puts of random keys, with a save after every {SAVE_EVERY}, with {} processors.",
         std::thread::available_parallelism().map_or(1, usize::from)
     );
-    println!("# command: cargo bench -p ch14-key-value-store");
+    println!("# command: cargo bench -p {}", env!("CARGO_PKG_NAME"));
     println!(
         "keys,bytes per value,puts per second in batches of 64,puts per second one by one,\
          gets per second,ranges of 100 keys per second,median save,longest save,opening"
