@@ -1,0 +1,62 @@
+//! Every change gets a revision. The test in `src/store.rs` shows a lost update.
+//! Watch one story with `cargo test -q --test story NAME -- --nocapture`.
+
+use ch14_key_value_store::small::{Keys, Operation, Revision, Store, Txn};
+use raft_node::StateMachine;
+
+fn put(key: &'static str, value: &'static str) -> Txn {
+    Txn {
+        success: vec![Operation::Put(key.into(), value.into())],
+        ..Txn::default()
+    }
+}
+
+/// Reads all keys, like `get * at REVISION` in the shell.
+fn all_at(store: &Store, revision: Revision) -> Vec<String> {
+    let mut lines = Vec::new();
+    for state in store.range(&Keys::prefix(b""), revision).unwrap() {
+        let (key, value) = (state.key.escape_ascii(), state.value.escape_ascii());
+        lines.push(format!("{key} = {value}"));
+    }
+    println!("At revision {revision}: {}", lines.join(", "));
+    lines
+}
+
+#[test]
+fn neither_a_put_nor_a_deletion_changes_the_past() {
+    let mut store = Store::default();
+    store.apply(put("apples", "3"));
+    store.apply(put("pears", "5"));
+
+    println!("One transaction overwrites the apples, and deletes the pears.");
+    let mut txn = put("apples", "4");
+    txn.success.push(Operation::Delete(Keys::one(b"pears")));
+    assert_eq!(store.apply(txn).revision, 4);
+
+    assert_eq!(all_at(&store, 4), ["apples = 4"]);
+    assert_eq!(all_at(&store, 3), ["apples = 3", "pears = 5"]);
+    assert_eq!(all_at(&store, 2), ["apples = 3"]);
+}
+
+#[test]
+fn a_former_owner_of_a_lock_cannot_write() {
+    let if_owner_at = |revision, txn| Txn {
+        compare: vec![("owner".into(), revision)],
+        ..txn
+    };
+    let mut store = Store::default();
+    let alice = store.apply(if_owner_at(0, put("owner", "alice"))).revision;
+    println!("Alice takes the lock at revision {alice}, and freezes.");
+
+    let bob = store
+        .apply(if_owner_at(alice, put("owner", "bob")))
+        .revision;
+    println!("Bob takes it over at revision {bob}, and writes a report.");
+    store.apply(if_owner_at(bob, put("report", "by-bob")));
+
+    println!("Alice wakes up, and sends her own report.");
+    let late = store.apply(if_owner_at(alice, put("report", "by-alice")));
+    assert!(!late.succeeded);
+    assert_eq!(late.revision, 4);
+    assert_eq!(all_at(&store, 4), ["owner = bob", "report = by-bob"]);
+}
