@@ -202,3 +202,24 @@ fn state_at(changes: &[KeyValue], revision: Revision) -> Option<&KeyValue> {
     let end = changes.partition_point(|change| change.mod_revision <= revision);
     changes[..end].last().filter(|change| change.version > 0)
 }
+
+#[test]
+fn a_comparison_prevents_a_lost_update() {
+    let put = |value: &'static str, compare| Txn {
+        compare,
+        success: vec![Operation::Put("counter".into(), value.into())],
+        failure: vec![Operation::Get(Keys::one(b"counter"))],
+    };
+    let mut store = Store::default();
+    store.apply(put("5", vec![]));
+    // Two clients read 5, and add 1. Both succeed, so one increment is lost.
+    assert!(store.apply(put("6", vec![])).succeeded);
+    assert!(store.apply(put("6", vec![])).succeeded);
+    // Both read 6, at revision 4, and now they compare. The second has to try again.
+    let still_at = |revision| vec![("counter".into(), revision)];
+    assert!(store.apply(put("7", still_at(4))).succeeded);
+    let second = store.apply(put("7", still_at(4)));
+    assert!(!second.succeeded);
+    assert_eq!(second.found[0].value, "7");
+    assert!(store.apply(put("8", still_at(5))).succeeded);
+}
