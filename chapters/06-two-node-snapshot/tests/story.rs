@@ -1,6 +1,7 @@
 //! A node that needs discarded entries gets a snapshot instead.
 //! Watch one story with `cargo test -q --test story NAME -- --nocapture`.
 
+// The module `small` is the program in `src`.
 use ch06_two_node_snapshot::small::Result;
 use ch06_two_node_snapshot::small::cluster::Cluster;
 use raft_kernel::Storage;

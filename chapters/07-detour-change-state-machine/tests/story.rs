@@ -1,6 +1,7 @@
 //! The state is now a sum, and each node compacts its own log.
 //! Watch one story with `cargo test -q --test story NAME -- --nocapture`.
 
+// The module `small` is the program in `src`.
 use ch07_detour_change_state_machine::small::Result;
 use ch07_detour_change_state_machine::small::cluster::Cluster;
 use raft_kernel::Storage;

@@ -1,6 +1,7 @@
 //! A command is committed when a majority of the disks have it, whichever these are.
 //! Watch one story with `cargo test -q --test story NAME -- --nocapture`.
 
+// The module `small` is the program in `src`.
 use ch09_asynchronous_storage_writes::small::Result;
 use ch09_asynchronous_storage_writes::small::cluster::Cluster;
 use ch09_asynchronous_storage_writes::small::script::ALL;

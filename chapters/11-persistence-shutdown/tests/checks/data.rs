@@ -1,4 +1,5 @@
 //! A temporary folder for the directories of nodes.
+#![allow(dead_code, reason = "each chapter needs only a part")]
 
 use std::hash::{BuildHasher, RandomState};
 use std::path::{Path, PathBuf};

@@ -183,7 +183,8 @@ impl<'a> Runner<'a> {
         let mut adapted = lesson.replace("\"../src/", &format!("\"../{ADAPTED}/"));
         let paths = lesson.split("#[path = \"").skip(1);
         let folders = paths.filter_map(|it| Some(it.split('"').next()?.rsplit_once('/')?.0));
-        for folder in BTreeSet::from_iter(folders.filter(|it| it.ends_with(CHECKS))) {
+        let folders: BTreeSet<_> = folders.filter(|it| it.ends_with(CHECKS)).collect();
+        for folder in folders {
             let mut checks = Files::new();
             let original = self.book.folder.join("tests").join(folder);
             copy::gather(&original, Path::new(""), &mut checks)?;

@@ -5,6 +5,8 @@ pub mod peers;
 pub mod server;
 pub mod start;
 pub mod state;
+#[cfg(test)]
+mod stories;
 pub mod wire;
 
 use std::process::ExitCode;

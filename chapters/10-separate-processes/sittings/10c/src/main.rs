@@ -10,6 +10,8 @@ pub mod report;
 pub mod server;
 pub mod start;
 pub mod state;
+#[cfg(test)]
+mod stories;
 pub mod wire;
 
 use std::process::ExitCode;
