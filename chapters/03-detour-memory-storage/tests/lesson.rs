@@ -1,6 +1,7 @@
 //! The claims of chapter 03. `cargo exercise test 03` checks them on your own crate.
 
-// These checks compile the program against wrappers that watch it, from `tools/test/lesson`.
+// The program is compiled against wrappers, which fail a check if it breaks a rule of the loop.
+// The rules are in `tools/test/lesson/src`; "persist, then send", for example, in `promises.rs`.
 extern crate lesson as raft_kernel;
 
 #[allow(dead_code, unreachable_pub)]

@@ -1,13 +1,14 @@
 //! The claims of chapter 06. `cargo exercise test 06` checks them on your own crate.
 
-// These checks compile the program against wrappers that watch it, from `tools/test/lesson`.
+// The program is compiled against wrappers, which fail a check if it breaks a rule of the loop.
+// The rules are in `tools/test/lesson/src`; "persist, then send", for example, in `promises.rs`.
 extern crate lesson as raft_kernel;
 
 #[allow(dead_code, unreachable_pub, clippy::unnecessary_wraps)]
 #[path = "../src/main.rs"]
 mod program;
 
-// A call such as `replication::…` leads to one of these files, which has its assertions.
+// A call such as `replication::…` leads to one of these files, which has its scenario.
 #[path = "../../05-two-node-cluster/tests/checks/channel_node.rs"]
 mod channel_node;
 #[path = "../../05-two-node-cluster/tests/checks/replication.rs"]

@@ -1,6 +1,7 @@
 //! The claims of chapter 10. `cargo exercise test 10` checks them on your own crate.
 
-// These checks compile the program against wrappers that watch it, from `tools/test/lesson`.
+// The program is compiled against wrappers, which fail a check if it breaks a rule of the loop.
+// The rules are in `tools/test/lesson/src`; "persist, then send", for example, in `promises.rs`.
 extern crate lesson as raft_kernel;
 extern crate lesson_tokio as tokio;
 
@@ -8,7 +9,7 @@ extern crate lesson_tokio as tokio;
 #[path = "../src/main.rs"]
 mod program;
 
-// A call such as `replication::…` leads to one of these files, which has its assertions.
+// A call such as `replication::…` leads to one of these files, which has its scenario.
 #[path = "checks/clients.rs"]
 mod clients;
 #[path = "checks/hazards.rs"]

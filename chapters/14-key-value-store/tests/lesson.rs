@@ -12,7 +12,7 @@ use program::*;
 #[path = "../src/shell.rs"]
 mod shell;
 
-// A call such as `service::…` leads to one of these files, which has its assertions.
+// A call such as `service::…` leads to one of these files, which has its scenario.
 #[path = "../../11-persistence-shutdown/tests/checks/data.rs"]
 mod data;
 #[path = "../../13-replicated-calculator/tests/checks/minority.rs"]

@@ -7,7 +7,7 @@ mod program;
 #[allow(unused_imports, clippy::wildcard_imports)]
 use program::*;
 
-// A call such as `service::…` leads to one of these files, which has its assertions.
+// A call such as `service::…` leads to one of these files, which has its scenario.
 #[path = "../../11-persistence-shutdown/tests/checks/data.rs"]
 mod data;
 #[path = "../../13-replicated-calculator/tests/checks/service.rs"]

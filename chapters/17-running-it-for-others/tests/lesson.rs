@@ -1,6 +1,6 @@
 //! A few claims of chapter 17 about `raft-kv`. `--test claims` runs all tests of the product.
 
-// A call such as `service::…` leads to one of these files, which has its assertions.
+// A call such as `service::…` leads to one of these files, which has its scenario.
 #[path = "../../11-persistence-shutdown/tests/checks/data.rs"]
 mod data;
 #[path = "../../13-replicated-calculator/tests/checks/service.rs"]

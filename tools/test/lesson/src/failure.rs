@@ -48,7 +48,12 @@ pub fn claim(section: &'static str, check: impl FnOnce() -> Result) {
 }
 
 /// Fails the current [`claim`] from inside the program, which might ignore an error.
+#[track_caller]
 pub fn violation(section: &'static str, why: impl Display) -> ! {
+    // The program's own tests run outside any claim, so nothing else would print the reason.
+    let thread = std::thread::current();
+    let is_own_test = thread.name().is_some_and(|it| it.starts_with("program::"));
+    assert!(!is_own_test, "{why}");
     let why = why.to_string();
     resume_unwind(Box::new(Violation { section, why }))
 }

@@ -1,6 +1,7 @@
 //! The claims of sitting 05a. `cargo exercise test 05a` checks them on your own crate.
 
-// These checks compile the program against wrappers that watch it, from `tools/test/lesson`.
+// The program is compiled against wrappers, which fail a check if it breaks a rule of the loop.
+// The rules are in `tools/test/lesson/src`; "persist, then send", for example, in `promises.rs`.
 extern crate lesson as raft_kernel;
 
 #[allow(dead_code, unreachable_pub)]
@@ -8,7 +9,7 @@ extern crate lesson as raft_kernel;
 mod program;
 
 #[allow(dead_code, reason = "forwarding is turned off in the next sitting")]
-// A call such as `replication::…` leads to one of these files, which has its assertions.
+// A call such as `replication::…` leads to one of these files, which has its scenario.
 #[path = "../../../tests/checks/channel_node.rs"]
 mod channel_node;
 #[path = "../../../tests/checks/replication.rs"]

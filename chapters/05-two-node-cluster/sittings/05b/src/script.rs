@@ -64,7 +64,7 @@ impl Cluster {
         Ok(format!("t{term} {role} {log}").trim_end().to_owned())
     }
 
-    /// Skips to the end of the first story: node 1 is the leader of term 2.
+    /// Skips to the end of `an_election`: node 1 is the leader of term 2.
     pub fn led_by_node_1() -> Result<Self> {
         let mut cluster = Cluster::of_three()?;
         cluster.time_out(1)?;
