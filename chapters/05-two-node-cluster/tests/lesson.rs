@@ -1,7 +1,7 @@
 //! The claims of chapter 05. `cargo exercise test 05` checks them on your own crate.
 
 // The program is compiled against wrappers, which fail a check if it breaks a rule of the loop.
-// The rules are in `tools/test/lesson/src`; "persist, then send", for example, in `promises.rs`.
+// The rules are in `tools/test/lesson/src`; "persist, then send", for example, in `cluster.rs`.
 extern crate lesson as raft_kernel;
 
 #[allow(dead_code, unreachable_pub)]
