@@ -51,6 +51,7 @@ fn cargo_run(cargo: OsString, folder: &Path, name: &str) -> Command {
         .arg("--")
         .args(env::args_os().skip(1));
     // Some build scripts run again when these variables change.
+    command.env_remove("OUT_DIR");
     for (variable, _) in env::vars_os() {
         let text = variable.to_string_lossy();
         if text.starts_with("CARGO_PKG_") || text.starts_with("CARGO_MANIFEST_") {

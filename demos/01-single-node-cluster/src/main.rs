@@ -8,7 +8,7 @@ use std::process::ExitCode;
 use ch01_single_node_cluster::{cli, story};
 
 fn main() -> ExitCode {
-    entry::choose("ch01-small", |_| true);
+    entry::choose("ch01-small", str::is_empty);
     cli::main(
         env!("CARGO_PKG_NAME"),
         "Chapter 1: a single node elects itself leader.",
