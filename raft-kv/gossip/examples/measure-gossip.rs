@@ -43,7 +43,7 @@ fn main() -> io::Result<()> {
     let Cli { experiment, seed } = Cli::parse();
     let name = format!("{experiment:?}").to_lowercase();
     let out = &mut io::stdout();
-    let (package, example) = (env!("CARGO_PKG_NAME"), env!("CARGO_CRATE_NAME"));
+    let (package, example) = (env!("CARGO_PKG_NAME"), env!("CARGO_BIN_NAME"));
     let command = format!("cargo run --release -p {package} --example {example}");
     writeln!(out, "# command: {command} -- {name} --seed {seed}")?;
     match experiment {
