@@ -3,12 +3,13 @@
 mod shell;
 pub mod store;
 
-use std::io::{Write, stdin, stdout};
+use std::io::{Write, stdout};
 use std::path::PathBuf;
 use std::process::ExitCode;
 
 use clap::Parser;
 use raft_node::Node;
+use tracing_subscriber::filter::LevelFilter;
 
 /// A replicated key-value store. Reads commands from standard input.
 #[derive(Parser)]
@@ -26,6 +27,8 @@ struct Options {
 
 #[tokio::main]
 async fn main() -> ExitCode {
+    let logger = tracing_subscriber::fmt().with_max_level(LevelFilter::WARN);
+    logger.with_writer(std::io::stderr).init();
     if let Err(error) = run(Options::parse()).await {
         eprintln!("error: {error}");
         return ExitCode::FAILURE;
@@ -33,7 +36,6 @@ async fn main() -> ExitCode {
     ExitCode::SUCCESS
 }
 
-// ANCHOR: run
 async fn run(options: Options) -> shell::Result<()> {
     let mut builder = Node::<store::Store>::open(options.directory).listen(options.listen);
     if let Some(member) = options.join {
@@ -43,13 +45,7 @@ async fn run(options: Options) -> shell::Result<()> {
     eprintln!("waiting for a leader");
     node.joined().await?;
     writeln!(stdout(), "node {} at {}", node.id(), node.address())?;
-    for line in stdin().lines() {
-        let answer = shell::run(&node, &line?).await;
-        for line in answer.unwrap_or_else(|error| vec![format!("error: {error}")]) {
-            writeln!(stdout(), "{line}")?;
-        }
-    }
+    shell::serve(&node).await?;
     node.stop().await;
     Ok(())
 }
-// ANCHOR_END: run

@@ -1,14 +1,25 @@
-//! Every change gets a revision. The test in `src/store.rs` shows a lost update.
+//! Every change gets a revision.
 //! Watch one story with `cargo test -q --test story NAME -- --nocapture`.
 
-use ch14_key_value_store::small::{Keys, Operation, Revision, Store, Txn};
+#[allow(dead_code, unreachable_pub)]
+#[path = "../src/store.rs"]
+mod store;
+
 use raft_node::StateMachine;
+use store::{Compare, Keys, Operation, Revision, Store, Txn};
 
 fn put(key: &'static str, value: &'static str) -> Txn {
+    let (key, value) = (key.into(), value.into());
     Txn {
-        success: vec![Operation::Put(key.into(), value.into())],
+        success: vec![Operation::Put { key, value }],
         ..Txn::default()
     }
+}
+
+fn only_if(key: &'static str, mod_revision: Revision, mut txn: Txn) -> Txn {
+    let key = key.into();
+    txn.compare.push(Compare { key, mod_revision });
+    txn
 }
 
 /// Reads all keys, like `get * at REVISION` in the shell.
@@ -23,6 +34,21 @@ fn all_at(store: &Store, revision: Revision) -> Vec<String> {
 }
 
 #[test]
+fn a_comparison_prevents_a_lost_update() {
+    let mut store = Store::default();
+    let read = store.apply(put("apples", "40")).revision;
+    println!("Two clients read 40 apples at revision {read}, and each sells one.");
+    let sale = only_if("apples", read, put("apples", "39"));
+    assert!(store.apply(sale.clone()).succeeded);
+    assert!(!store.apply(sale).succeeded);
+
+    println!("The second is refused, reads again, and starts over.");
+    assert_eq!(all_at(&store, 3), ["apples = 39"]);
+    store.apply(only_if("apples", 3, put("apples", "38")));
+    assert_eq!(all_at(&store, 4), ["apples = 38"]);
+}
+
+#[test]
 fn neither_a_put_nor_a_deletion_changes_the_past() {
     let mut store = Store::default();
     store.apply(put("apples", "3"));
@@ -30,7 +56,8 @@ fn neither_a_put_nor_a_deletion_changes_the_past() {
 
     println!("One transaction overwrites the apples, and deletes the pears.");
     let mut txn = put("apples", "4");
-    txn.success.push(Operation::Delete(Keys::one(b"pears")));
+    let keys = Keys::one(b"pears");
+    txn.success.push(Operation::Delete(keys));
     assert_eq!(store.apply(txn).revision, 4);
 
     assert_eq!(all_at(&store, 4), ["apples = 4"]);
@@ -40,10 +67,7 @@ fn neither_a_put_nor_a_deletion_changes_the_past() {
 
 #[test]
 fn a_former_owner_of_a_lock_cannot_write() {
-    let if_owner_at = |revision, txn| Txn {
-        compare: vec![("owner".into(), revision)],
-        ..txn
-    };
+    let if_owner_at = |revision, txn| only_if("owner", revision, txn);
     let mut store = Store::default();
     let alice = store.apply(if_owner_at(0, put("owner", "alice"))).revision;
     println!("Alice takes the lock at revision {alice}, and freezes.");

@@ -4,26 +4,57 @@ use bytes::Bytes;
 use lesson::{claim, ensure};
 use raft_node::StateMachine;
 use raft_node::testing::SteppedCluster;
+use serde::de::DeserializeOwned;
+use serde_json::{Value, from_value, json};
 
-use crate::program::store::{Keys, Operation, Store, Txn};
+use crate::program::store::{KeyValue, Keys, Operation, Store, Txn};
 use crate::service::same;
 
+/// Builds a value whose fields may be named or, as in the book's first release, unnamed.
+fn either<T: DeserializeOwned>(named: Value, unnamed: Value) -> T {
+    from_value(unnamed)
+        .or_else(|_| from_value(named))
+        .expect("the tests need the page's names for variants and fields")
+}
+
+/// What `Store::changes` returns, in a store with or without compaction.
+trait Changes {
+    fn list(self) -> Vec<KeyValue>;
+}
+
+impl Changes for Vec<KeyValue> {
+    fn list(self) -> Vec<KeyValue> {
+        self
+    }
+}
+
+impl<E> Changes for Result<Vec<KeyValue>, E> {
+    fn list(self) -> Vec<KeyValue> {
+        self.unwrap_or_default()
+    }
+}
+
 pub(crate) fn put(key: &'static [u8]) -> Txn {
-    txn(Operation::Put(key.into(), "value".into()))
+    put_value(key, "value")
+}
+
+pub(crate) fn put_value(key: &[u8], value: &str) -> Txn {
+    let named = json!({"Put": {"key": key, "value": value}});
+    txn(either(named, json!({"Put": [key, value]})))
 }
 
 pub(crate) fn delete(prefix: &[u8]) -> Txn {
     txn(Operation::Delete(Keys::prefix(prefix)))
 }
 
-fn txn(operation: Operation) -> Txn {
+pub(crate) fn txn(operation: Operation) -> Txn {
     Txn {
         success: vec![operation],
         ..Txn::default()
     }
 }
 
-fn after(txns: impl IntoIterator<Item = Txn>) -> Store {
+pub(crate) fn after(txns: impl IntoIterator<Item = Txn>) -> Store {
     let mut store = Store::default();
     for txn in txns {
         store.apply(txn);
@@ -32,7 +63,7 @@ fn after(txns: impl IntoIterator<Item = Txn>) -> Store {
 }
 
 pub(crate) fn revisions() {
-    claim("14 Revisions", || {
+    claim("14a Revisions", || {
         let mut store = Store::default();
         for (step, txn, revision) in [
             (
@@ -56,7 +87,7 @@ pub(crate) fn revisions() {
 }
 
 pub(crate) fn ranges() {
-    claim("14 Ranges and prefixes", || {
+    claim("14b Ranges and prefixes", || {
         let all: [&[u8]; 6] = [b"a", b"a\0", b"a\xff", b"a\xff\xff", b"b", b"\xff"];
         let (store, all) = (after(all.map(put)), all.map(Bytes::from));
         let (start, end) = ("b".into(), Some("a".into()));
@@ -77,17 +108,19 @@ pub(crate) fn ranges() {
 }
 
 pub(crate) fn history() {
-    claim("14 Reading the past", || {
-        let (store, all) = (
-            after([b"b", b"a", b"b", b"a"].map(|key| put(key))),
-            Keys::prefix(b""),
-        );
+    let store = after([b"b", b"a", b"b", b"a"].map(|key| put(key)));
+    let all = Keys::prefix(b"");
+    claim("14b Reading the past", || {
         ensure!(
-            store.range(&all, 6).is_none(),
+            store.range(&all, 6).into_iter().next().is_none(),
             "A future revision can be read."
         );
+        Ok(())
+    });
+    claim("14b Catching up", || {
         let changes: Vec<_> = store
             .changes(&all, 3)
+            .list()
             .iter()
             .map(|it| it.mod_revision)
             .collect();
@@ -106,22 +139,26 @@ pub(crate) fn history() {
         );
         same(&what, found, expected)
     };
-    claim("14 Revisions", || {
+    claim("14b Keeping every change", || {
         check(&after(lives()), 1, &[])?;
         check(&after(lives()), 2, &[(2, 1)])?;
         check(&after(lives()), 4, &[(2, 3)])
     });
-    claim("14 Deleting", || {
+    claim("14b Deleting", || {
         check(&after(lives()), 5, &[])?;
         check(&after(lives()), 6, &[(6, 1)])
     });
 }
 
 pub(crate) fn transactions() {
-    claim("14 Transactions", || {
+    claim("14a Transactions", || {
         // Version, creation and last change all differ for `a`. `b` is deleted.
         let mut store = after([put(b"a"), put(b"b"), put(b"a"), delete(b"b")]);
         let read = || vec![Operation::Get(Keys::prefix(b""))];
+        let compare = |key: &str, revision: i64| {
+            let named = json!({"key": key, "mod_revision": revision});
+            either(named, json!([key, revision]))
+        };
         for (a, b, expected) in [
             (4, 5, (false, 5, 1)),
             (2, 0, (false, 5, 1)),
@@ -129,7 +166,7 @@ pub(crate) fn transactions() {
             (4, 0, (true, 6, 3)),
         ] {
             let outcome = store.apply(Txn {
-                compare: vec![("a".into(), a), ("b".into(), b)],
+                compare: vec![compare("a", a), compare("b", b)],
                 success: [put(b"b").success, put(b"c").success, read()].concat(),
                 failure: read(),
             });
@@ -148,7 +185,7 @@ pub(crate) fn transactions() {
 }
 
 pub(crate) fn snapshots() {
-    claim("14 Revisions", || {
+    claim("14b Keeping every change", || {
         let mut nodes = SteppedCluster::<Store>::new(1)?;
         let txns = [put(b"a"), put(b"a"), delete(b"a")];
         for txn in &txns {
