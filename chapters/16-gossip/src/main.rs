@@ -1,82 +1,58 @@
-//! Runs six small detectors, and prints what each of them believes.
+//! The command line.
 
+pub mod cluster;
 pub mod detector;
 pub mod network;
+pub mod node;
+pub mod repair;
 pub mod rumour;
+pub mod tables;
+pub mod weekend;
 
 use std::io::{self, Write};
 
-use clap::{Parser, ValueEnum, value_parser};
-use detector::{Detector, PERIOD};
-use network::Network;
-use rumour::State;
+use clap::{Parser, Subcommand, value_parser};
 
-/// Chapter 16: six nodes detect failures, in virtual time.
+/// Chapter 16: nodes detect failures, in virtual time.
 #[derive(Parser)]
 struct Options {
-    /// What happens in period 3
-    fault: Fault,
-    /// The percentage of messages that the network drops
-    #[arg(long, default_value_t = 0, value_parser = value_parser!(u8).range(..=100))]
+    #[command(subcommand)]
+    command: Command,
+    /// The percentage of the detectors' messages that the network drops
+    #[arg(long, global = true, default_value_t = 0)]
+    #[arg(value_parser = value_parser!(u8).range(..=100))]
     drop_percent: u8,
     /// The same seed gives the same run
-    #[arg(long, default_value_t = 1)]
+    #[arg(long, global = true, default_value_t = 1)]
     seed: u64,
 }
 
-#[derive(Clone, Copy, ValueEnum)]
-enum Fault {
-    /// Nothing
-    None,
-    /// Node 6 crashes
-    Crash,
-    /// Nodes 4 to 6 are cut off until period 30
-    Partition,
+#[derive(Subcommand)]
+enum Command {
+    #[command(flatten)]
+    Fault(tables::Fault),
+    /// Run a Raft cluster through two failures
+    Weekend { scenario: weekend::Scenario },
+    /// Count the periods until a crash is known, in clusters of these sizes
+    Measure {
+        #[arg(required = true, value_parser = value_parser!(u64).range(2..=1000))]
+        sizes: Vec<u64>,
+    },
 }
 
 fn main() -> io::Result<()> {
-    match run(&Options::parse(), &mut io::stdout()) {
+    let options = Options::parse();
+    let (seed, drop_percent) = (options.seed, options.drop_percent);
+    let lines = match options.command {
+        Command::Weekend { scenario } => {
+            let outcome = weekend::run(scenario, seed, drop_percent);
+            outcome.map_err(io::Error::other)?.lines
+        }
+        Command::Fault(fault) => tables::beliefs(fault, seed, drop_percent),
+        Command::Measure { sizes } => tables::measure(&sizes, seed, drop_percent),
+    };
+    match writeln!(io::stdout(), "{}", lines.join("\n")) {
         Err(error) if error.kind() == io::ErrorKind::BrokenPipe => Ok(()),
         result => result,
     }
-}
-
-fn run(options: &Options, out: &mut impl Write) -> io::Result<()> {
-    let mut network = Network::new(6, options.seed);
-    network.drop_percent = options.drop_percent;
-    writeln!(
-        out,
-        "period  node 1  node 2  node 3  node 4  node 5  node 6"
-    )?;
-    let mut printed = String::new();
-    for period in 1..=100 {
-        match (options.fault, period) {
-            (Fault::Crash, 3) => {
-                network.nodes.remove(&6);
-            }
-            (Fault::Partition, 3) => network.cut_off.extend([4, 5, 6]),
-            (Fault::Partition, 30) => network.cut_off.clear(),
-            _ => {}
-        }
-        for _ in 0..PERIOD {
-            network.tick();
-        }
-        let views: Vec<String> = network.nodes.values().map(draw).collect();
-        let views = views.join("  ");
-        if views != printed || period == 100 {
-            writeln!(out, "{period:6}  {views}")?;
-            printed = views;
-        }
-    }
-    Ok(())
-}
-
-/// Draws one character for each node that `detector` knows.
-fn draw(detector: &Detector) -> String {
-    let symbols = detector.view().map(|rumour| match rumour.state {
-        State::Alive => '.',
-        State::Suspected => '?',
-        State::Gone => 'x',
-    });
-    symbols.collect()
 }

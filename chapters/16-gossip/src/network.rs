@@ -1,4 +1,3 @@
-// ANCHOR: network
 //! Runs small detectors in virtual time. The same seed always gives the same run.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -21,9 +20,7 @@ pub struct Network {
     pub in_flight: Vec<Message>,
     random: StdRng,
 }
-// ANCHOR_END: network
 
-// ANCHOR: tick
 impl Network {
     /// Creates the nodes 1 to `size`, which know each other.
     pub fn new(size: u64, seed: u64) -> Self {
@@ -55,4 +52,3 @@ impl Network {
         }
     }
 }
-// ANCHOR_END: tick

@@ -1,4 +1,3 @@
-// ANCHOR: rumour
 //! What nodes tell each other, and which of two rumours to believe.
 
 /// The id of a node.
@@ -25,9 +24,7 @@ pub struct Rumour {
     /// How many suspicions it has refuted. Only the node itself increases this number.
     pub refutations: u64,
 }
-// ANCHOR_END: rumour
 
-// ANCHOR: overrides
 impl Rumour {
     /// The first rumour about a node. Any other rumour wins over it.
     pub fn alive(node: NodeId) -> Self {
@@ -47,9 +44,7 @@ impl Rumour {
         }
     }
 }
-// ANCHOR_END: overrides
 
-// ANCHOR: message
 /// A message between two detectors. It may be dropped.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Message {
@@ -82,9 +77,7 @@ pub struct Check {
     /// The node that should answer.
     pub target: NodeId,
 }
-// ANCHOR_END: message
 
-// ANCHOR: test
 #[test]
 fn a_late_suspicion_does_not_undo_a_refutation() {
     let rumour = |state, refutations| Rumour {
@@ -99,4 +92,3 @@ fn a_late_suspicion_does_not_undo_a_refutation() {
     assert!(!suspicion.overrides(refutation));
     assert!(rumour(State::Gone, 0).overrides(refutation));
 }
-// ANCHOR_END: test

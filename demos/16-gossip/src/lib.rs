@@ -1,6 +1,6 @@
 //! Chapter 16: a small failure detector, and a store that replaces its failed voters.
 //!
-//! The small program in `chapters`, which `--bin detector` runs:
+//! The detector of the small program in `chapters`, which `--bin detector` runs:
 //!
 //! | module | purpose |
 //! |---|---|

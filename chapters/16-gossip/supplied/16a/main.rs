@@ -1,0 +1,48 @@
+//! The command line.
+
+pub mod detector;
+pub mod network;
+pub mod rumour;
+pub mod tables;
+
+use std::io::{self, Write};
+
+use clap::{Parser, Subcommand, value_parser};
+
+/// Chapter 16: nodes detect failures, in virtual time.
+#[derive(Parser)]
+struct Options {
+    #[command(subcommand)]
+    command: Command,
+    /// The percentage of the detectors' messages that the network drops
+    #[arg(long, global = true, default_value_t = 0)]
+    #[arg(value_parser = value_parser!(u8).range(..=100))]
+    drop_percent: u8,
+    /// The same seed gives the same run
+    #[arg(long, global = true, default_value_t = 1)]
+    seed: u64,
+}
+
+#[derive(Subcommand)]
+enum Command {
+    #[command(flatten)]
+    Fault(tables::Fault),
+    /// Count the periods until a crash is known, in clusters of these sizes
+    Measure {
+        #[arg(required = true, value_parser = value_parser!(u64).range(2..=1000))]
+        sizes: Vec<u64>,
+    },
+}
+
+fn main() -> io::Result<()> {
+    let options = Options::parse();
+    let (seed, drop_percent) = (options.seed, options.drop_percent);
+    let lines = match options.command {
+        Command::Fault(fault) => tables::beliefs(fault, seed, drop_percent),
+        Command::Measure { sizes } => tables::measure(&sizes, seed, drop_percent),
+    };
+    match writeln!(io::stdout(), "{}", lines.join("\n")) {
+        Err(error) if error.kind() == io::ErrorKind::BrokenPipe => Ok(()),
+        result => result,
+    }
+}
