@@ -6,6 +6,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     println!("cargo::rerun-if-changed={}", folder.display());
     tonic_prost_build::configure()
         .build_client(false)
+        .generate_default_stubs(true)
         .bytes(".")
         .compile_fds(protox::compile(["etcd.proto"], [folder])?)?;
     Ok(())

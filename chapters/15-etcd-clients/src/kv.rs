@@ -1,71 +1,79 @@
-// ANCHOR: service
-//! The service `KV`. It ignores the options that `etcd.proto` does not declare, such as `limit`.
+//! The service `KV`.
 
 use raft_node::Node;
-use tonic::{Request, Response, Status};
+use tonic::{Request, Response, Result};
 
-use crate::convert::{header, key_value, keys, status};
-use crate::proto::kv_server::Kv;
-use crate::proto::{PutRequest, PutResponse, RangeRequest, RangeResponse};
-use crate::store::{Operation, Store, Txn};
+use crate::convert;
+use crate::proto::{self, kv_server::Kv};
+use crate::requests;
+use crate::store::{Operation, Outcome, Store, Txn};
 
 pub(crate) struct KvService(pub(crate) Node<Store>);
 
-type Reply<T> = Result<Response<T>, Status>;
+impl KvService {
+    async fn write(&self, success: Vec<Operation>) -> Result<Outcome> {
+        let txn = Txn {
+            success,
+            ..Txn::default()
+        };
+        self.0.propose(txn).await.map_err(convert::status)
+    }
+}
+
+type Reply<T> = Result<Response<T>>;
 
 #[tonic::async_trait]
 impl Kv for KvService {
-    async fn put(&self, request: Request<PutRequest>) -> Reply<PutResponse> {
-        put(&self.0, request.into_inner()).await.map(Response::new)
+    async fn put(&self, request: Request<proto::PutRequest>) -> Reply<proto::PutResponse> {
+        let outcome = self.write(requests::put(request.into_inner())?).await?;
+        let header = Some(convert::header(&self.0, outcome.revision));
+        Ok(Response::new(proto::PutResponse { header }))
     }
 
-    async fn range(&self, request: Request<RangeRequest>) -> Reply<RangeResponse> {
-        let response = range(&self.0, request.into_inner()).await?;
+    async fn range(&self, request: Request<proto::RangeRequest>) -> Reply<proto::RangeResponse> {
+        let mut request = request.into_inner();
+        let at = std::mem::take(&mut request.revision);
+        let may_be_stale = std::mem::take(&mut request.serializable);
+        let keys = requests::range(request)?;
+        let read = move |store: &Store| {
+            let now = store.revision();
+            (now, store.range(&keys, if at > 0 { at } else { now }))
+        };
+        let result = if may_be_stale {
+            self.0.read_stale(read).await
+        } else {
+            self.0.read(read).await
+        };
+        let (now, found) = result.map_err(convert::status)?;
+        let found = found.map_err(convert::out_of_range)?;
+        Ok(Response::new(convert::range_response(&self.0, now, &found)))
+    }
+
+    async fn delete_range(
+        &self,
+        request: Request<proto::DeleteRangeRequest>,
+    ) -> Reply<proto::DeleteRangeResponse> {
+        let outcome = self.write(requests::delete(request.into_inner())?).await?;
+        Ok(Response::new(convert::delete_response(&self.0, &outcome)))
+    }
+
+    async fn compact(
+        &self,
+        request: Request<proto::CompactionRequest>,
+    ) -> Reply<proto::CompactionResponse> {
+        let revision = request.into_inner().revision;
+        let check = self.0.read(move |store| store.check(revision));
+        let verdict = check.await.map_err(convert::status)?;
+        verdict.map_err(convert::out_of_range)?;
+        let outcome = self.write(vec![Operation::Compact { revision }]).await?;
+        let header = Some(convert::header(&self.0, outcome.revision));
+        Ok(Response::new(proto::CompactionResponse { header }))
+    }
+
+    async fn txn(&self, request: Request<proto::TxnRequest>) -> Reply<proto::TxnResponse> {
+        let txn = requests::txn(request.get_ref().clone())?;
+        let outcome = self.0.propose(txn).await.map_err(convert::status)?;
+        let response = convert::txn_response(&self.0, request.get_ref(), &outcome);
         Ok(Response::new(response))
     }
 }
-// ANCHOR_END: service
-
-// ANCHOR: put
-async fn put(node: &Node<Store>, request: PutRequest) -> Result<PutResponse, Status> {
-    if request.key.is_empty() {
-        return Err(Status::invalid_argument("etcdserver: key is not provided"));
-    }
-    if request.lease != 0 || request.ignore_value {
-        return Err(Status::unimplemented("no leases, and no ignore_value"));
-    }
-    let txn = Txn {
-        success: vec![Operation::Put(request.key, request.value)],
-        ..Txn::default()
-    };
-    let outcome = node.propose(txn).await.map_err(|error| status(&error))?;
-    Ok(PutResponse {
-        header: Some(header(node, outcome.revision)),
-    })
-}
-// ANCHOR_END: put
-
-// ANCHOR: range
-async fn range(node: &Node<Store>, request: RangeRequest) -> Result<RangeResponse, Status> {
-    let keys = keys(request.key, request.range_end);
-    let at = (request.revision > 0).then_some(request.revision);
-    let read = move |store: &Store| {
-        let current = store.revision();
-        (current, store.range(&keys, at.unwrap_or(current)))
-    };
-    let result = if request.serializable {
-        node.read_stale(read).await
-    } else {
-        node.read(read).await
-    };
-    let (revision, found) = result.map_err(|error| status(&error))?;
-    let found = found.ok_or_else(|| {
-        Status::out_of_range("etcdserver: mvcc: required revision is a future revision")
-    })?;
-    Ok(RangeResponse {
-        header: Some(header(node, revision)),
-        count: i64::try_from(found.len()).unwrap_or(i64::MAX),
-        kvs: found.into_iter().map(key_value).collect(),
-    })
-}
-// ANCHOR_END: range

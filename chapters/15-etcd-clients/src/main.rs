@@ -1,17 +1,19 @@
-//! The small store as a node of a cluster, behind a part of etcd's API.
+//! The small store as a node of a cluster, with a shell on standard input.
 
-mod convert;
-mod kv;
+pub mod convert;
+pub mod kv;
+pub mod requests;
+mod shell;
 pub mod store;
 pub mod watch;
-mod watches;
+pub mod watches;
 
 #[allow(missing_docs, clippy::pedantic, reason = "generated code")]
 pub mod proto {
     tonic::include_proto!("etcdserverpb");
 }
 
-use std::net::SocketAddr;
+use std::io::{Write, stdout};
 use std::path::PathBuf;
 use std::process::ExitCode;
 
@@ -20,9 +22,11 @@ use proto::kv_server::KvServer;
 use proto::watch_server::WatchServer;
 use raft_node::Node;
 use tonic::transport::{Server, server::TcpIncoming};
+use tracing_subscriber::filter::LevelFilter;
 
 /// A replicated key-value store for etcd's clients.
 #[derive(Parser)]
+#[command(after_help = shell::HELP)]
 struct Options {
     /// Where the node keeps its log and its snapshots
     directory: PathBuf,
@@ -34,11 +38,16 @@ struct Options {
     join: Option<String>,
     /// The address for clients
     #[arg(long, default_value = "127.0.0.1:2379")]
-    clients: SocketAddr,
+    clients: std::net::SocketAddr,
+    /// Also read the commands below from standard input, and stop at its end
+    #[arg(long)]
+    shell: bool,
 }
 
 #[tokio::main]
 async fn main() -> ExitCode {
+    let logger = tracing_subscriber::fmt().with_max_level(LevelFilter::WARN);
+    logger.with_writer(std::io::stderr).init();
     if let Err(error) = run(Options::parse()).await {
         eprintln!("error: {error}");
         return ExitCode::FAILURE;
@@ -46,30 +55,29 @@ async fn main() -> ExitCode {
     ExitCode::SUCCESS
 }
 
-async fn run(options: Options) -> Result<(), Box<dyn std::error::Error>> {
+async fn run(options: Options) -> shell::Result<()> {
     let clients = TcpIncoming::bind(options.clients)
         .map_err(|error| format!("cannot listen for clients at {}: {error}", options.clients))?;
+    let address = clients.local_addr()?;
     let mut builder = Node::<store::Store>::open(options.directory).listen(options.listen);
     if let Some(member) = options.join {
         builder = builder.join(member);
     }
     let node = builder.start().await?;
-    let address = clients.local_addr()?;
     let server = Server::builder()
         .add_service(KvServer::new(kv::KvService(node.clone())))
         .add_service(WatchServer::new(watches::WatchService(node.clone())))
         .serve_with_incoming(clients.with_nodelay(Some(true)));
-    let report = async {
-        eprintln!("waiting for a leader");
-        if node.joined().await.is_ok() {
-            println!("node {} at {}", node.id(), node.address());
-            println!("clients at {address}");
-        }
-        node.stopped_because().await
-    };
-    // The server does not wait for `joined`, because a stale read needs no leader.
+    tokio::spawn(server);
+    eprintln!("waiting for a leader");
+    node.joined().await?;
+    writeln!(stdout(), "node {} at {}", node.id(), node.address())?;
+    writeln!(stdout(), "clients at {address}")?;
+    let announce = async |term| eprintln!("leading in term {term}");
     tokio::select! {
-        result = server => Ok(result?),
-        reason = report => Err(reason.into()),
+        result = shell::serve(&node), if options.shell => result?,
+        reason = node.while_leader(announce) => return Err(reason.into()),
     }
+    node.stop().await;
+    Ok(())
 }

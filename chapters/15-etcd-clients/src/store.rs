@@ -1,12 +1,31 @@
-//! The small store: revisions, ranges and transactions in one map.
-//!
-//! It leaves out compaction, leases and every limit. All changes stay in memory forever.
+//! A key-value store in one map.
 
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
 use raft_node::StateMachine;
 use serde::{Deserialize, Serialize};
+
+/// Something that the store can do.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub enum Operation {
+    /// Writes a key and its value.
+    Put {
+        /// The key, which must not be empty.
+        key: Bytes,
+        /// Its new value.
+        value: Bytes,
+    },
+    /// Removes data.
+    Delete(Keys),
+    /// Reads data. It sees the effects of the operations before it.
+    Get(Keys),
+    /// Forgets history.
+    Compact {
+        /// The oldest revision that stays readable.
+        revision: Revision,
+    },
+}
 
 /// The number of one state of the whole store.
 pub type Revision = i64;
@@ -54,22 +73,20 @@ impl Keys {
     }
 }
 
-/// Something that the store can do.
+/// The condition that a key has not changed.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub enum Operation {
-    /// Writes a key and its value.
-    Put(Bytes, Bytes),
-    /// Deletes keys.
-    Delete(Keys),
-    /// Reads keys. It sees the effects of the operations before it.
-    Get(Keys),
+pub struct Compare {
+    /// The key.
+    pub key: Bytes,
+    /// The `mod_revision` that it must have. A missing key has 0.
+    pub mod_revision: Revision,
 }
 
 /// A transaction: the only command of this store.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Txn {
-    /// Keys, each with the `mod_revision` that it must have. A missing key has 0.
-    pub compare: Vec<(Bytes, Revision)>,
+    /// The conditions.
+    pub compare: Vec<Compare>,
     /// What to do if all comparisons hold.
     pub success: Vec<Operation>,
     /// What to do otherwise.
@@ -87,7 +104,19 @@ pub struct Outcome {
     pub found: Vec<KeyValue>,
 }
 
-/// Keys and values, with their history.
+/// Why a revision cannot be read.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub enum Refusal {
+    /// The store has not reached it yet.
+    Future,
+    /// The store has forgotten it.
+    Compacted,
+}
+
+/// The key whose `mod_revision` records the last compaction. Clients cannot use it.
+const COMPACTED: &[u8] = b"";
+
+/// Keys and their values.
 #[derive(Debug, PartialEq, Serialize, Deserialize)]
 pub struct Store {
     revision: Revision,
@@ -105,21 +134,20 @@ impl Default for Store {
 }
 
 impl Store {
-    /// Writes a key at `revision`.
     fn put(&mut self, key: Bytes, value: Bytes, revision: Revision) {
         let changes = self.history.entry(key.clone()).or_default();
         let old = state_at(changes, revision);
-        changes.push(KeyValue {
+        let state = KeyValue {
             key,
             value,
             create_revision: old.map_or(revision, |old| old.create_revision),
             mod_revision: revision,
             version: old.map_or(1, |old| old.version + 1),
-        });
+        };
+        changes.push(state);
         self.revision = revision;
     }
 
-    /// Deletes the keys at `revision`. Their history stays.
     fn delete(&mut self, keys: &Keys, revision: Revision) {
         for KeyValue { key, .. } in self.states(keys, revision) {
             let changes = self.history.entry(key.clone()).or_default();
@@ -132,25 +160,63 @@ impl Store {
         }
     }
 
+    fn compact(&mut self, revision: Revision) {
+        if self.check(revision).is_err() {
+            return;
+        }
+        self.history.retain(|_, changes| {
+            let oldest = state_at(changes, revision).map_or(revision, |state| state.mod_revision);
+            changes.retain(|change| change.mod_revision >= oldest);
+            changes.shrink_to_fit();
+            !changes.is_empty()
+        });
+        let record = KeyValue {
+            mod_revision: revision,
+            ..KeyValue::default()
+        };
+        self.history.insert(COMPACTED.into(), vec![record]);
+    }
+
+    /// The revision of the last compaction, or 0.
+    pub fn compacted(&self) -> Revision {
+        let records = self.history.get(COMPACTED);
+        records.map_or(0, |records| records[0].mod_revision)
+    }
+
     /// The current revision.
     pub fn revision(&self) -> Revision {
         self.revision
     }
 
-    /// Returns the keys as they were at `revision`, or `None` if that revision is in the future.
-    pub fn range(&self, keys: &Keys, revision: Revision) -> Option<Vec<KeyValue>> {
-        (revision <= self.revision).then(|| self.states(keys, revision))
+    /// Refuses a revision that cannot be read.
+    pub fn check(&self, revision: Revision) -> Result<(), Refusal> {
+        if revision > self.revision {
+            return Err(Refusal::Future);
+        }
+        if revision < self.compacted() {
+            return Err(Refusal::Compacted);
+        }
+        Ok(())
+    }
+
+    /// Returns the keys as they were at `revision`.
+    pub fn range(&self, keys: &Keys, revision: Revision) -> Result<Vec<KeyValue>, Refusal> {
+        self.check(revision)?;
+        Ok(self.states(keys, revision))
     }
 
     /// Returns all changes to the keys from revision `first` on, sorted by revision.
-    pub fn changes(&self, keys: &Keys, first: Revision) -> Vec<KeyValue> {
+    pub fn changes(&self, keys: &Keys, first: Revision) -> Result<Vec<KeyValue>, Refusal> {
+        if first < self.compacted() {
+            return Err(Refusal::Compacted);
+        }
         let mut found = Vec::new();
         for changes in self.histories(keys) {
             let start = changes.partition_point(|change| change.mod_revision < first);
             found.extend_from_slice(&changes[start..]);
         }
         found.sort_by_key(|change| change.mod_revision);
-        found
+        Ok(found)
     }
 
     fn states(&self, keys: &Keys, revision: Revision) -> Vec<KeyValue> {
@@ -164,6 +230,7 @@ impl Store {
         self.history
             .range(keys.start.clone()..)
             .take_while(|(key, _)| keys.end.as_ref().is_none_or(|end| *key < end))
+            .filter(|(key, _)| *key != COMPACTED)
             .map(|(_, changes)| changes)
     }
 }
@@ -171,12 +238,13 @@ impl Store {
 impl StateMachine for Store {
     type Command = Txn;
     type Output = Outcome;
+    const VERSION: u32 = 2;
 
     fn apply(&mut self, txn: Txn) -> Outcome {
-        let succeeded = txn.compare.iter().all(|(key, expected)| {
-            let changes = self.history.get(key);
+        let succeeded = txn.compare.iter().all(|compare| {
+            let changes = self.history.get(&compare.key);
             let state = changes.and_then(|changes| state_at(changes, self.revision));
-            state.map_or(0, |state| state.mod_revision) == *expected
+            state.map_or(0, |state| state.mod_revision) == compare.mod_revision
         });
         let operations = if succeeded { txn.success } else { txn.failure };
         // All changes share this revision. The store reaches it only if something changes.
@@ -184,9 +252,11 @@ impl StateMachine for Store {
         let mut found = Vec::new();
         for operation in operations {
             match operation {
-                Operation::Put(key, value) => self.put(key, value, next),
+                Operation::Put { key, .. } if key == COMPACTED => {}
+                Operation::Put { key, value } => self.put(key, value, next),
                 Operation::Delete(keys) => self.delete(&keys, next),
                 Operation::Get(keys) => found.extend(self.states(&keys, next)),
+                Operation::Compact { revision } => self.compact(revision),
             }
         }
         Outcome {
@@ -201,25 +271,4 @@ impl StateMachine for Store {
 fn state_at(changes: &[KeyValue], revision: Revision) -> Option<&KeyValue> {
     let end = changes.partition_point(|change| change.mod_revision <= revision);
     changes[..end].last().filter(|change| change.version > 0)
-}
-
-#[test]
-fn a_comparison_prevents_a_lost_update() {
-    let put = |value: &'static str, compare| Txn {
-        compare,
-        success: vec![Operation::Put("counter".into(), value.into())],
-        failure: vec![Operation::Get(Keys::one(b"counter"))],
-    };
-    let mut store = Store::default();
-    store.apply(put("5", vec![]));
-    // Two clients read 5, and add 1. Both succeed, so one increment is lost.
-    assert!(store.apply(put("6", vec![])).succeeded);
-    assert!(store.apply(put("6", vec![])).succeeded);
-    // Both read 6, at revision 4, and now they compare. The second has to try again.
-    let still_at = |revision| vec![("counter".into(), revision)];
-    assert!(store.apply(put("7", still_at(4))).succeeded);
-    let second = store.apply(put("7", still_at(4)));
-    assert!(!second.succeeded);
-    assert_eq!(second.found[0].value, "7");
-    assert!(store.apply(put("8", still_at(5))).succeeded);
 }

@@ -1,67 +1,32 @@
-// ANCHOR: watch
-//! A watch, which polls the history.
+//! A client's position in the history of some keys.
 
 use raft_node::Node;
-use tonic::Status;
+use tonic::Result;
 
-use crate::convert::{key_value, status};
-use crate::proto::{Event, event::Kind};
-use crate::store::{KeyValue, Keys, Revision, Store};
+use crate::convert::{event, status, watch_response};
+use crate::proto::WatchResponse;
+use crate::store::{Keys, Revision, Store};
 
-/// A client's position in the history of some keys.
-pub struct Watch {
-    /// The keys whose changes the client wants.
-    pub keys: Keys,
+pub(crate) struct Watch {
+    pub(crate) keys: Keys,
     /// The first revision that the client has not received yet.
-    pub next: Revision,
+    pub(crate) next: Revision,
 }
 
 impl Watch {
-    /// Returns the changes since the last call, and the revision that they lead up to.
-    pub async fn poll(&mut self, node: &Node<Store>) -> Result<(Vec<Event>, Revision), Status> {
-        let keys = self.keys.clone();
-        let next = self.next;
-        let read = node.read_stale(move |store| (store.changes(&keys, next), store.revision()));
-        let (changes, revision) = read.await.map_err(|error| status(&error))?;
-        // This node may not have reached `next` yet. The watch must not move backwards.
+    pub(crate) async fn poll(&mut self, node: &Node<Store>, id: i64) -> Result<WatchResponse> {
+        let (keys, next) = (self.keys.clone(), self.next);
+        let read = node.read_stale(move |store| {
+            let changes = store.changes(&keys, next);
+            (changes, store.revision(), store.compacted())
+        });
+        let (changes, revision, compacted) = read.await.map_err(status)?;
         self.next = next.max(revision + 1);
-        Ok((changes.into_iter().map(event).collect(), revision))
-    }
-}
-
-fn event(change: KeyValue) -> Event {
-    let kind = match change.version {
-        0 => Kind::Delete,
-        _ => Kind::Put,
-    };
-    Event {
-        kind: kind.into(),
-        kv: Some(key_value(change)),
-    }
-}
-// ANCHOR_END: watch
-
-// ANCHOR: test
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::store::{Operation, Txn};
-
-    #[tokio::test]
-    async fn a_watch_reports_each_change_once() {
-        let directory = tempfile::tempdir().unwrap();
-        let node = Node::<Store>::open(directory.path()).start().await.unwrap();
-        for value in ["red", "green", "blue"] {
-            let mut txn = Txn::default();
-            txn.success.push(Operation::Put("a".into(), value.into()));
-            node.propose(txn).await.unwrap();
+        let mut response = watch_response(node, id, revision);
+        match changes {
+            Ok(changes) => response.events = changes.iter().map(event).collect(),
+            Err(_) => (response.canceled, response.compact_revision) = (true, compacted),
         }
-        let keys = Keys::one(b"a");
-        let mut watch = Watch { keys, next: 3 };
-        let (events, revision) = watch.poll(&node).await.unwrap();
-        assert_eq!((events.len(), revision), (2, 4));
-        assert_eq!(watch.poll(&node).await.unwrap(), (vec![], 4));
-        node.stop().await;
+        Ok(response)
     }
 }
-// ANCHOR_END: test

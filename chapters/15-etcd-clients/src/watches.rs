@@ -1,100 +1,82 @@
-//! The service `Watch`. Nothing limits the number of watches or the size of a response.
+//! The service `Watch`.
 
 use std::collections::BTreeMap;
-use std::time::Duration;
+use std::mem::take;
 
 use raft_node::Node;
 use tokio::sync::mpsc;
 use tokio_stream::{StreamExt, wrappers::ReceiverStream};
-use tonic::{Request, Response, Status, Streaming};
+use tonic::{Request, Response, Result, Status, Streaming, codegen::BoxStream};
 
-use crate::convert::{header, keys, status};
-use crate::proto::watch_request::Action;
-use crate::proto::{WatchCreateRequest, WatchRequest, WatchResponse, watch_server};
-use crate::store::{Revision, Store};
+use crate::convert::{keys, status, watch_response};
+use crate::proto::{self, watch_request::Action, watch_server};
+use crate::requests::refuse_rest;
+use crate::store::Store;
 use crate::watch::Watch;
 
-const POLL_INTERVAL: Duration = Duration::from_millis(50);
-
-/// The watches of one call, by their ids.
+/// The watches of one call.
 struct Watches {
     node: Node<Store>,
-    responses: mpsc::Sender<Result<WatchResponse, Status>>,
+    responses: mpsc::Sender<Result<proto::WatchResponse>>,
     by_id: BTreeMap<i64, Watch>,
     next_id: i64,
 }
 
 impl Watches {
-    async fn create(&mut self, request: WatchCreateRequest) -> Result<(), Status> {
-        let read = self.node.read(Store::revision);
-        let revision = read.await.map_err(|error| status(&error))?;
-        let next = match request.start_revision {
-            ..=0 => revision + 1,
-            start => start,
-        };
-        let keys = keys(request.key, request.range_end);
-        let mut response = response(&self.node, self.next_id, revision);
+    async fn serve(&mut self, mut requests: Streaming<proto::WatchRequest>) -> Result<()> {
+        loop {
+            let next = self.by_id.values().map(|watch| watch.next).min();
+            let reached = move |store: &Store| next.filter(|&next| next <= store.revision());
+            tokio::select! {
+                Some(request) = requests.next() => match request?.action {
+                    Some(Action::Create(request)) => self.create(request).await?,
+                    Some(Action::Cancel(request)) => self.cancel(request.watch_id).await?,
+                    None => return Err(Status::unimplemented("unsupported request")),
+                },
+                Ok(_) = self.node.wait_for(reached) => self.poll_all().await?,
+                () = self.responses.closed() => return Ok(()),
+            }
+        }
+    }
+
+    async fn create(&mut self, mut request: proto::WatchCreateRequest) -> Result<()> {
+        let keys = keys(take(&mut request.key), take(&mut request.range_end));
+        let start = take(&mut request.start_revision);
+        refuse_rest(&request)?;
+        let now = self.node.read(Store::revision).await.map_err(status)?;
+        let next = if start > 0 { start } else { now + 1 };
+        let mut response = watch_response(&self.node, self.next_id, now);
         response.created = true;
         self.by_id.insert(self.next_id, Watch { keys, next });
         self.next_id += 1;
         self.send(response).await
     }
 
-    async fn poll_all(&mut self) -> Result<(), Status> {
-        let mut responses = Vec::new();
-        for (&id, watch) in &mut self.by_id {
-            let (events, revision) = watch.poll(&self.node).await?;
-            if !events.is_empty() {
-                let empty = response(&self.node, id, revision);
-                responses.push(WatchResponse { events, ..empty });
-            }
-        }
-        for response in responses {
-            self.send(response).await?;
-        }
-        Ok(())
-    }
-
-    /// Handles the client's requests and polls its watches, until the client has gone.
-    async fn serve(&mut self, mut requests: Streaming<WatchRequest>) -> Result<(), Status> {
-        let mut timer = tokio::time::interval(POLL_INTERVAL);
-        while !self.responses.is_closed() {
-            tokio::select! {
-                Some(request) = requests.next() => match request?.action {
-                    Some(Action::Create(request)) => self.create(request).await?,
-                    Some(Action::Cancel(request)) => self.cancel(request.watch_id).await?,
-                    None => {}
-                },
-                _ = timer.tick() => {
-                    self.poll_all().await?;
-                    timer.reset();
-                }
-            }
-        }
-        Ok(())
-    }
-
-    async fn cancel(&mut self, id: i64) -> Result<(), Status> {
+    async fn cancel(&mut self, id: i64) -> Result<()> {
         let Some(watch) = self.by_id.remove(&id) else {
             return Ok(());
         };
-        let mut response = response(&self.node, id, watch.next - 1);
+        let mut response = watch_response(&self.node, id, watch.next - 1);
         response.canceled = true;
         self.send(response).await
     }
 
-    /// Waits while the client is slow.
-    async fn send(&self, response: WatchResponse) -> Result<(), Status> {
+    async fn send(&self, response: proto::WatchResponse) -> Result<()> {
         let sent = self.responses.send(Ok(response)).await;
         sent.map_err(|_| Status::cancelled("the client has gone"))
     }
-}
 
-fn response(node: &Node<Store>, watch_id: i64, revision: Revision) -> WatchResponse {
-    WatchResponse {
-        header: Some(header(node, revision)),
-        watch_id,
-        ..WatchResponse::default()
+    async fn poll_all(&mut self) -> Result<()> {
+        for (id, mut watch) in take(&mut self.by_id) {
+            let response = watch.poll(&self.node, id).await?;
+            if !response.canceled {
+                self.by_id.insert(id, watch);
+            }
+            if response.canceled || !response.events.is_empty() {
+                self.send(response).await?;
+            }
+        }
+        Ok(())
     }
 }
 
@@ -102,12 +84,10 @@ pub(crate) struct WatchService(pub(crate) Node<Store>);
 
 #[tonic::async_trait]
 impl watch_server::Watch for WatchService {
-    type WatchStream = ReceiverStream<Result<WatchResponse, Status>>;
-
     async fn watch(
         &self,
-        request: Request<Streaming<WatchRequest>>,
-    ) -> Result<Response<Self::WatchStream>, Status> {
+        request: Request<Streaming<proto::WatchRequest>>,
+    ) -> Result<Response<BoxStream<proto::WatchResponse>>> {
         let (responses, receiver) = mpsc::channel(16);
         let mut watches = Watches {
             node: self.0.clone(),
@@ -121,6 +101,6 @@ impl watch_server::Watch for WatchService {
                 let _ = watches.responses.send(Err(status)).await;
             }
         });
-        Ok(Response::new(ReceiverStream::new(receiver)))
+        Ok(Response::new(Box::pin(ReceiverStream::new(receiver))))
     }
 }

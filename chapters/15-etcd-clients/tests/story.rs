@@ -1,14 +1,16 @@
 //! etcd's requests reach the store, and a watch continues where a read ended.
 //! Watch one story with `cargo test -q --test story NAME -- --nocapture`.
 
+#[allow(unreachable_pub)]
 #[path = "../src/convert.rs"]
 mod convert;
 #[path = "../src/kv.rs"]
 mod kv;
+#[path = "../src/requests.rs"]
+mod requests;
 #[allow(dead_code, unreachable_pub)]
 #[path = "../src/store.rs"]
 mod store;
-#[allow(unreachable_pub)]
 #[path = "../src/watch.rs"]
 mod watch;
 #[allow(dead_code, unreachable_pub, clippy::pedantic, reason = "generated")]
@@ -67,9 +69,9 @@ async fn a_watch_misses_nothing_after_a_read() -> Result<()> {
     let (keys, next) = (store::Keys::one(b"colour"), revision + 1);
     let mut watch = watch::Watch { keys, next };
     println!("Only now does the client start a watch, from revision {next}.");
-    let (mut events, _) = watch.poll(&node).await?;
+    let mut events = watch.poll(&node, 0).await?.events;
     put(&service, "blue").await?;
-    events.extend(watch.poll(&node).await?.0);
+    events.extend(watch.poll(&node, 0).await?.events);
 
     let values: Vec<_> = events.into_iter().map(|it| it.kv.unwrap().value).collect();
     println!("The watch has reported {values:?}.");

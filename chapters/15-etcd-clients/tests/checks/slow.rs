@@ -12,7 +12,8 @@ use ch15_etcd_clients::proto::etcdserverpb::{
     PutRequest, RangeRequest, RangeResponse, WatchCancelRequest, WatchCreateRequest, WatchRequest,
     WatchResponse,
 };
-use ch15_etcd_clients::proto::mvccpb::event::EventType;
+use ch15_etcd_clients::proto::mvccpb::Event;
+use ch15_etcd_clients::proto::mvccpb::event::EventType::{Delete, Put};
 use harness::{Console, TIMEOUT};
 use raft_node::Node;
 use tokio::sync::mpsc;
@@ -187,21 +188,27 @@ async fn each_watch_begins_at_its_revision_and_ends_when_cancelled() {
 }
 
 #[tokio::test]
-async fn a_watch_reports_a_deletion_on_another_node() {
-    let root = tempfile::tempdir().unwrap();
-    let server = Server::start(&root.path().join("server"), None);
-    server.put(put("a", "1")).await.unwrap();
-    let mut watches = server.watches().await;
-    watches.create("a", 0).await;
-    let node = Node::<Store>::open(root.path().join("node")).join(&server.address);
-    let node = node.start().await.unwrap();
-    let delete = Txn {
-        success: vec![Operation::Delete(Keys::one(b"a"))],
-        ..Txn::default()
-    };
-    node.propose(delete).await.unwrap();
-    assert_eq!(watches.next().await.events[0].r#type(), EventType::Delete);
-    node.stop().await;
+async fn a_directory_of_version_1_opens_with_its_whole_history() {
+    for snapshot_every in [2, 1000] {
+        let root = tempfile::tempdir().unwrap();
+        let node = Node::<Store>::open(root.path()).snapshots(snapshot_every, u64::MAX, 0);
+        let node = node.start().await.unwrap();
+        let write = || Operation::Put("a".into(), "1".into());
+        for operation in [write(), Operation::Delete(Keys::one(b"a")), write()] {
+            let mut txn = Txn::default();
+            txn.success.push(operation);
+            node.propose(txn).await.unwrap();
+        }
+        node.stop().await;
+
+        let server = Server::start(root.path(), None);
+        assert_eq!(server.put(put("a", "2")).await.unwrap(), 5);
+        let mut watches = server.watches().await;
+        watches.create("a", 1).await;
+        let events = watches.next().await.events;
+        let kinds: Vec<_> = events.iter().map(Event::r#type).collect();
+        assert_eq!(kinds, [Put, Delete, Put, Put]);
+    }
 }
 
 #[tokio::test]
