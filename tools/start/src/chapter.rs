@@ -11,7 +11,7 @@ const VARIATION: u8 = 9;
 
 /// The chapters with a crate and tests for each of their pages, which are called sittings, and how
 /// many each has. The last sitting ends with the chapter's own crate.
-const IN_SITTINGS: [(u8, u8); 3] = [(5, 3), (10, 4), (11, 4)];
+const IN_SITTINGS: [(u8, u8); 6] = [(5, 3), (10, 4), (11, 4), (14, 2), (15, 2), (16, 3)];
 /// The subfolder of such a chapter that holds the crates of the other sittings.
 pub(crate) const SITTINGS_FOLDER: &str = "sittings";
 
@@ -70,6 +70,12 @@ impl Chapter {
     pub fn sitting(self, page: usize) -> Option<Self> {
         let sitting = Some(u8::try_from(page).ok().filter(|&it| it < self.sittings())?);
         Some(Self { sitting, ..self })
+    }
+
+    /// The last sitting, if this is a whole chapter that has sittings.
+    pub fn last_sitting(self) -> Option<Self> {
+        let last = self.sitting(self.sittings().checked_sub(1)?.into());
+        last.filter(|_| self.sitting.is_none())
     }
 
     fn sittings(self) -> u8 {

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::fs;
 use std::io;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use crate::chapter::SITTINGS_FOLDER;
 
@@ -27,14 +27,7 @@ impl Sources {
     pub fn read(folder: &Path) -> io::Result<Self> {
         let mut sources = Self::default();
         sources.add_folder(folder, "")?;
-        // The sittings of a chapter have the same dependencies.
-        let sittings = folder.parent().filter(|it| it.ends_with(SITTINGS_FOLDER));
-        let folder = sittings.and_then(Path::parent).unwrap_or(folder);
-        let name = folder.file_name().unwrap_or_default().to_string_lossy();
-        let number = name.split('-').next().unwrap_or_default();
-        let repository = folder.join("..").join("..");
-        let manifest =
-            fs::read_to_string(repository.join(MANIFESTS).join(format!("{number}.toml")))?;
+        let manifest = fs::read_to_string(manifest_of(folder))?;
         sources
             .files
             .insert("Cargo.toml".into(), without_anchors(&manifest));
@@ -71,6 +64,19 @@ impl Sources {
         }
         Ok(())
     }
+}
+
+/// A sitting without a manifest of its own has its chapter's.
+fn manifest_of(folder: &Path) -> PathBuf {
+    let sittings = folder.parent().filter(|it| it.ends_with(SITTINGS_FOLDER));
+    let chapter = sittings.and_then(Path::parent).unwrap_or(folder);
+    let manifests = chapter.join("..").join("..").join(MANIFESTS);
+    let [own, shared] = [folder, chapter].map(|folder| {
+        let name = folder.file_name().unwrap_or_default().to_string_lossy();
+        let number = name.split('-').next().unwrap_or_default();
+        manifests.join(format!("{number}.toml"))
+    });
+    if own.is_file() { own } else { shared }
 }
 
 fn without_anchors(text: &str) -> String {

@@ -68,6 +68,9 @@ pub(crate) fn test(
             check::say_claims(&tried, limit);
             if tried.iter().all(|it| it.1 == Outcome::Holds) {
                 say!("Your program passes the tests of chapter {chapter}.");
+                if let Some(sitting) = runner.stricter_sitting() {
+                    say!("Its last sitting has further tests: cargo exercise test {sitting}");
+                }
                 return Ok(true);
             }
             if tried.iter().any(|it| it.1 == Outcome::TooLong) {

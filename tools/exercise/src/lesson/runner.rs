@@ -25,6 +25,9 @@ use crate::{bench, text};
 const LESSON: &str = "tests/lesson.rs";
 /// The folder with the modules of a chapter's checks, which later chapters include too.
 const CHECKS: &str = "checks";
+/// Declares the checks that run only if a sitting is named, such as `15b`. Crates that were typed
+/// from an earlier release lack what they test, and must still pass as chapter `15`.
+const SITTING_CHECKS: &str = "mod sitting;";
 /// The folder with the adapted sources.
 pub(super) const ADAPTED: &str = "adapted-src";
 /// Later errors of the compiler often follow from the first ones.
@@ -181,6 +184,9 @@ impl<'a> Runner<'a> {
             files.insert(Path::new(ADAPTED).join(inside), code.into());
         }
         let mut adapted = lesson.replace("\"../src/", &format!("\"../{ADAPTED}/"));
+        if self.chapter.last_sitting().is_some() {
+            adapted = adapted.replace(SITTING_CHECKS, &format!("#[cfg(any())] {SITTING_CHECKS}"));
+        }
         let paths = lesson.split("#[path = \"").skip(1);
         let folders = paths.filter_map(|it| Some(it.split('"').next()?.rsplit_once('/')?.0));
         let folders: BTreeSet<_> = folders.filter(|it| it.ends_with(CHECKS)).collect();
@@ -209,6 +215,13 @@ impl<'a> Runner<'a> {
         let mut cargo = compile::cargo(place, Reader::Later);
         cargo.args(self.is_simulated().then_some(simulation::OPTIMISE));
         compile::run(cargo.args(targets), self.patience)?.judged()
+    }
+
+    /// The sitting that has the same crate as this chapter, but more checks.
+    pub(super) fn stricter_sitting(&self) -> Option<Chapter> {
+        let lesson = text::read(&self.book.folder.join(LESSON)).ok()?;
+        let last = self.chapter.last_sitting();
+        last.filter(|_| lesson.contains(SITTING_CHECKS))
     }
 
     fn is_simulated(&self) -> bool {

@@ -124,6 +124,21 @@ fn sitting_05b_needs_the_stories_of_the_reader_and_chapter_05_does_not() {
 }
 
 #[test]
+fn the_checks_of_a_last_sitting_run_only_if_it_is_named() {
+    let tiny = with_chapter("15");
+    let lesson = format!("{LESSON}#[path = \"checks/sitting.rs\"]\nmod sitting;");
+    tiny.write("chapters/15-tiny/tests/lesson.rs", &lesson);
+    let check = "#[test] fn it_locks() { crate::program::lock() }";
+    tiny.write("chapters/15-tiny/tests/checks/sitting.rs", check);
+    tiny.write("mine/store/src/main.rs", PROGRAM);
+    expect(&tiny, "test 15", 0, &["cargo exercise test 15b"]);
+    expect(&tiny, "test 15b", 1, &["the tests cannot use it"]);
+    let main = format!("{PROGRAM}fn lock() {{}}");
+    tiny.write("mine/store/src/main.rs", &main);
+    expect(&tiny, "test 15b", 0, &["holds it locks"]);
+}
+
+#[test]
 fn chapter_18_needs_both_the_simulation_of_the_book_and_that_of_the_reader() {
     const SIM: &str = r#"#[test] fn seeds_pass() {
         let (name, sum) = (env!("CARGO_PKG_NAME"), crate::double(10));
