@@ -8,52 +8,80 @@
 //!
 //! # Example
 //!
-//! One iteration of the loop that drives a node:
+//! A whole program: three nodes elect a leader, and each applies one command. The network is a
+//! `Vec`, and the clock is a loop.
 //!
-//! ```no_run
-//! # use raft_kernel::{Config, Error, MemoryStorage, Message, RawNode};
-//! # fn send(_: Message) {}
-//! # fn apply(_: &raft_kernel::Entry) {}
-//! # fn restore_state_machine(_: &[u8]) {}
-//! # fn process_ready(node: &mut RawNode<MemoryStorage>, storage: &MemoryStorage)
-//! # -> Result<(), Box<dyn std::error::Error>> {
-//! let mut ready = node.ready()?;
+//! ```
+//! use std::collections::BTreeMap;
 //!
-//! // 1. Persist the snapshot, the entries and the hard state, in this order.
-//! if let Some(snapshot) = ready.append.snapshot.as_deref() {
-//!     storage.apply_snapshot(snapshot.clone())?;
-//!     restore_state_machine(&snapshot.data);
-//! }
-//! storage.append(&ready.append.entries)?;
-//! if let Some(hard_state) = ready.append.hard_state {
-//!     storage.set_hard_state(hard_state);
-//! }
+//! use raft_kernel::{Config, Error, MemoryStorage, Payload, RawNode, Role};
 //!
-//! // 2. Send the messages.
-//! for message in ready.take_messages() {
-//!     send(message);
-//! }
-//!
-//! // 3. Apply the committed entries.
-//! for entry in &ready.apply.entries {
-//!     match entry.conf_change() {
-//!         Some(change) => match node.apply_conf_change(change) {
-//!             // Every node ignores an invalid change in the same way.
-//!             Ok(_) | Err(Error::ConfChange(_)) => {}
-//!             Err(error) => return Err(error.into()),
-//!         },
-//!         None => apply(entry),
+//! fn main() -> Result<(), Box<dyn std::error::Error>> {
+//!     let mut nodes = BTreeMap::new();
+//!     for id in 1..=3 {
+//!         let storage = MemoryStorage::new();
+//!         let config = Config { seed: id, ..Config::new(id) };
+//!         let mut node = RawNode::new(&config, storage.clone())?;
+//!         node.bootstrap([(1, ""), (2, ""), (3, "")])?;
+//!         nodes.insert(id, (node, storage));
 //!     }
-//! }
+//!     let mut to_propose = Some("hello");
+//!     let mut applied = Vec::new();
 //!
-//! // 4. Report that all of this is done.
-//! node.advance(ready)?;
-//! # Ok(())
-//! # }
+//!     for _ in 0..100 {
+//!         let mut network = Vec::new();
+//!         for (id, (node, storage)) in &mut nodes {
+//!             node.tick()?;
+//!             if node.role() == Role::Leader && let Some(command) = to_propose.take() {
+//!                 node.propose(command)?;
+//!             }
+//!             while node.has_ready() {
+//!                 let mut ready = node.ready()?;
+//!
+//!                 // 1. Persist the entries, and then the hard state.
+//!                 storage.append(&ready.append.entries)?;
+//!                 if let Some(hard_state) = ready.append.hard_state {
+//!                     storage.set_hard_state(hard_state);
+//!                 }
+//!
+//!                 // 2. Send the messages.
+//!                 network.extend(ready.take_messages());
+//!
+//!                 // 3. Apply the committed entries.
+//!                 for entry in &ready.apply.entries {
+//!                     match &entry.payload {
+//!                         Payload::Command(command) => {
+//!                             println!("node {id} applies {command:?}");
+//!                             applied.push(command.clone());
+//!                         }
+//!                         Payload::ConfChange(change) => match node.apply_conf_change(change) {
+//!                             // Every node ignores an invalid change in the same way.
+//!                             Ok(_) | Err(Error::ConfChange(_)) => {}
+//!                             Err(error) => return Err(error.into()),
+//!                         },
+//!                         Payload::Empty => {}
+//!                     }
+//!                 }
+//!
+//!                 // 4. Report that all of this is done.
+//!                 node.advance(ready)?;
+//!             }
+//!         }
+//!         for message in network {
+//!             if let Some((node, _)) = nodes.get_mut(&message.to) {
+//!                 node.step(message)?;
+//!             }
+//!         }
+//!     }
+//!     assert_eq!(applied, ["hello"; 3]);
+//!     Ok(())
+//! }
 //! ```
 //!
-//! The caller must also report whether each snapshot that it sent has arrived; see
-//! [`RawNode::report_snapshot`].
+//! This program never compacts its log. In one that does, step 1 begins with
+//! `ready.append.snapshot`: store it, as [`MemoryStorage::apply_snapshot`] does, and restore the
+//! state machine from it. The caller must also report whether each snapshot that it sent has
+//! arrived; see [`RawNode::report_snapshot`].
 //!
 //! # Security
 //!

@@ -1,4 +1,5 @@
-//! A replicated counter: the example at the top of the README.
+//! A replicated counter whose state is a newtype, and so cannot gain a field. It opens the
+//! directories that it has always written; begin a new service from `sum.rs` instead.
 
 use raft_node::{Node, StateMachine};
 use serde::{Deserialize, Serialize};

@@ -1,3 +1,6 @@
+// The README links to source files. The first definition of a link wins, and these lead to items.
+#![doc = include_str!("lib.md")]
+#![doc = ""]
 #![doc = include_str!("../README.md")]
 
 // Code map
@@ -40,6 +43,9 @@
 // | `address` | parses addresses |
 // | `text` | reads text files that people edit |
 
+// Declared first, so that the documentation of `Node` begins with `open`, and not with `backup`.
+mod node;
+
 #[doc(hidden)]
 pub mod address;
 mod alert;
@@ -58,7 +64,6 @@ pub mod import;
 mod machine;
 mod membership;
 mod named;
-mod node;
 pub mod offline;
 pub mod once;
 mod random;

@@ -1,5 +1,77 @@
 //! Which types you can store, and how to change them in a running cluster.
 //!
+//! # Example
+//!
+//! A calculator gets a floor, below which it refuses to go. That takes a new field and a new command:
+//!
+//! ```
+//! use raft_node::{Error, Reason, StateMachine, testing::SteppedCluster};
+//! use serde::{Deserialize, Serialize};
+//!
+//! #[derive(Default, Serialize, Deserialize)]
+//! struct Calculator {
+//!     value: i64,
+//!     // New. With `None`, old commands keep their effect. A default of 0 would change it.
+//!     #[serde(default)]
+//!     floor: Option<i64>,
+//! }
+//!
+//! #[derive(Serialize, Deserialize)]
+//! enum Command {
+//!     Subtract { number: i64 },
+//!     SetFloor { floor: i64 }, // New.
+//! }
+//!
+//! impl StateMachine for Calculator {
+//!     type Command = Command;
+//!     type Output = i64;
+//!     const VERSION: u32 = 2; // As in the old program.
+//!
+//!     fn apply(&mut self, command: Command) -> i64 {
+//!         match command {
+//!             Command::Subtract { number } => {
+//!                 let result = self.value.saturating_sub(number);
+//!                 if self.floor.is_none_or(|floor| result >= floor) {
+//!                     self.value = result;
+//!                 }
+//!             }
+//!             Command::SetFloor { floor } => self.floor = Some(floor),
+//!         }
+//!         self.value
+//!     }
+//! }
+//! # #[derive(Default, Serialize, Deserialize)] struct OldCalculator { value: i64 }
+//! # #[derive(Serialize, Deserialize)] enum OldCommand { Subtract { number: i64 } }
+//! # impl StateMachine for OldCalculator {
+//! #     type Command = OldCommand; type Output = i64; const VERSION: u32 = 2;
+//! #     fn apply(&mut self, OldCommand::Subtract { number }: OldCommand) -> i64 {
+//! #         self.value = self.value.saturating_sub(number); self.value
+//! #     }
+//! # }
+//!
+//! // Run both programs in one simulated cluster, which fails if their states differ.
+//! let mut cluster = SteppedCluster::<OldCalculator, Calculator>::new(3)?;
+//! cluster.propose(1, &OldCommand::Subtract { number: 50 })?;
+//! cluster.run(100)?;
+//!
+//! for node in [3, 2, 1] {
+//!     cluster.upgrade(node)?;
+//!     cluster.run(100)?;
+//!     let request = cluster.propose_new(node, &Command::SetFloor { floor: -60 })?;
+//!     cluster.run(100)?;
+//!     // The new command is refused until the last node can read it.
+//!     match (node, cluster.new_answer(request)) {
+//!         (3 | 2, Some(Err(Error::NotDone(Reason::Incompatible { .. })))) => {}
+//!         (1, Some(Ok(-50))) => {}
+//!         other => panic!("unexpected: {other:?}"),
+//!     }
+//! }
+//!
+//! // Now that the log has a `SetFloor`, the old program stops.
+//! assert!(cluster.roll_back(3).and_then(|()| cluster.run(100)).is_err());
+//! # Ok::<(), Box<dyn std::error::Error>>(())
+//! ```
+//!
 //! # Types
 //!
 //! A command, an output or a state can have any type whose `Deserialize` reads what its `Serialize`
@@ -91,8 +163,8 @@
 //!
 //! A member whose release of this crate cannot be asked is judged like one that is down.
 //!
-//! To test an upgrade, run both programs in a [`SteppedCluster`](crate::testing::SteppedCluster),
-//! and call `upgrade`, `roll_back` and `take_snapshot`.
+//! To test an upgrade, follow [the example](#example), and also call
+//! [`take_snapshot`](crate::testing::SteppedCluster::take_snapshot) before and during it.
 //!
 //! # What cannot be checked
 //!

@@ -7,7 +7,7 @@ struct Counter(i64);
 impl StateMachine for Counter {
     type Command = i64;
     type Output = i64;
-    // Version 1 stores fields by position. From 2 on, they have names, so you can add more.
+    // Selects the stored format. A new service begins with 2, as chapter 13 explains.
     const VERSION: u32 = 2;
 
     fn apply(&mut self, add: i64) -> i64 {

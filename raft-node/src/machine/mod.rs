@@ -34,7 +34,7 @@ use encoding::{Readers, StateType};
 /// use serde::{Deserialize, Serialize};
 ///
 /// #[derive(Default, Serialize, Deserialize)]
-/// struct Counter(i64);
+/// struct Counter { total: i64 }
 ///
 /// impl raft_node::StateMachine for Counter {
 ///     type Command = i64;
@@ -42,8 +42,8 @@ use encoding::{Readers, StateType};
 ///     const VERSION: u32 = 2;
 ///
 ///     fn apply(&mut self, add: i64) -> i64 {
-///         self.0 = self.0.saturating_add(add);
-///         self.0
+///         self.total = self.total.saturating_add(add);
+///         self.total
 ///     }
 /// }
 /// ```

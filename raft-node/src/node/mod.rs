@@ -1,5 +1,6 @@
 //! A running node, and its handle.
 
+mod basics;
 mod builder;
 mod calls;
 mod driver;
@@ -49,6 +50,9 @@ const CONNECT_TIMEOUT: Duration = Duration::from_millis(300);
 const TRANSFER_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// A handle to a running node. Clones refer to the same node.
+///
+/// Start one with [`open`](Node::open), change its state with [`propose`](Node::propose), and query
+/// it with [`read`](Node::read).
 ///
 /// The futures of all methods can be dropped at any point. The request may then still take effect.
 ///
@@ -116,22 +120,6 @@ impl<M: Machine> Clone for Node<M> {
 }
 
 impl<M: Machine> Node<M> {
-    /// Configures a node that stores its data in `directory`. Start it with [`Builder::start`].
-    pub fn open(directory: impl Into<std::path::PathBuf>) -> Builder<M> {
-        Builder::new(directory.into())
-    }
-
-    /// Proposes a command, and returns the output of the state machine. If this succeeds, the
-    /// command was applied exactly once, even if leaders have changed or connections have failed.
-    ///
-    /// # Errors
-    /// [`Error::NotDone`] if the command was not applied and never will be; [`Error::Unknown`] if
-    /// the outcome is unknown.
-    pub async fn propose(&self, command: M::Command) -> Result<M::Output, Error> {
-        self.propose_within::<{ codec::MAX_VALUE }>(&[], command)
-            .await
-    }
-
     /// Proposes a command like [`propose`](Node::propose), but accepts up to
     /// [`MAX_LARGE_COMMAND`](crate::MAX_LARGE_COMMAND) bytes. Heartbeats wait while such a command
     /// is sent, so the network must carry it well within an election timeout.
@@ -188,21 +176,6 @@ impl<M: Machine> Node<M> {
         proposal.succeed();
         timeline::record(Step::Applied);
         Ok(output)
-    }
-
-    /// Reads the state. The read is linearizable: it sees every command that any node acknowledged
-    /// before the read began. The closure should be quick, because no commands are applied
-    /// meanwhile.
-    ///
-    /// # Panics
-    /// If the closure panics, the panic continues in the caller, and the node keeps running. This
-    /// also holds for the closures of the other methods that read the state.
-    pub async fn read<T: Send + 'static>(
-        &self,
-        read: impl FnOnce(&M) -> T + Send + 'static,
-    ) -> Result<T, Error> {
-        let reading = self.ask_machine(read, |read| Request::Read(Read::Machine(read)));
-        self.confirmed(reading).await
     }
 
     /// Waits for a linearizable read, until the timeout.
