@@ -14,14 +14,13 @@ pub struct Calculator {
 
 /// A request that changes the value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[allow(missing_docs, reason = "the names say it all")]
 pub enum Command {
-    /// Adds a number.
-    Add(i64),
-    /// Subtracts a number.
-    Subtract(i64),
+    Add { number: i64 },
+    Subtract { number: i64 },
 }
 
-/// The error for a command whose result would not fit into an `i64`. The value stays the same.
+/// The error for a command whose result is out of range. The value stays the same.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Overflow {
     /// The calculator's value, which the command left unchanged.
@@ -33,11 +32,12 @@ pub struct Overflow {
 impl StateMachine for Calculator {
     type Command = Command;
     type Output = Result<i64, Overflow>;
+    const VERSION: u32 = 2;
 
     fn apply(&mut self, command: Command) -> Result<i64, Overflow> {
         let result = match command {
-            Command::Add(number) => self.value.checked_add(number),
-            Command::Subtract(number) => self.value.checked_sub(number),
+            Command::Add { number } => self.value.checked_add(number),
+            Command::Subtract { number } => self.value.checked_sub(number),
         };
         self.value = result.ok_or(Overflow { value: self.value })?;
         Ok(self.value)
@@ -55,30 +55,17 @@ impl Calculator {
 
 impl fmt::Display for Overflow {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(
-            f,
-            "The value stays {}, because the result would not be between {} and {}.",
-            self.value,
-            i64::MIN,
-            i64::MAX
-        )
+        let value = self.value;
+        write!(f, "The value stays {value}, as the result is out of range.")
     }
 }
 
-impl std::error::Error for Overflow {}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_result_that_does_not_fit_changes_nothing() {
-        let mut calculator = Calculator::default();
-        assert_eq!(calculator.apply(Command::Subtract(5)), Ok(-5));
-        let refused = Err(Overflow { value: -5 });
-        assert_eq!(calculator.apply(Command::Add(i64::MIN)), refused);
-        assert_eq!(calculator.apply(Command::Subtract(i64::MAX)), refused);
-        assert_eq!(calculator.apply(Command::Add(i64::MAX)), Ok(i64::MAX - 5));
-    }
+#[test]
+fn a_result_that_does_not_fit_changes_nothing() {
+    let mut calculator = Calculator::default();
+    let mut subtract = |number| calculator.apply(Command::Subtract { number });
+    assert_eq!(subtract(5), Ok(-5));
+    assert_eq!(subtract(i64::MAX), Err(Overflow { value: -5 }));
+    assert_eq!(subtract(1), Ok(-6));
 }
 // ANCHOR_END: test

@@ -11,6 +11,7 @@ use std::process::ExitCode;
 use clap::Parser;
 use raft_node::Node;
 use tokio::net::TcpListener;
+use tracing_subscriber::filter::LevelFilter;
 
 /// A replicated calculator with an HTTP interface.
 #[derive(Parser)]
@@ -30,6 +31,8 @@ struct Options {
 
 #[tokio::main]
 async fn main() -> ExitCode {
+    let logger = tracing_subscriber::fmt().with_max_level(LevelFilter::WARN);
+    logger.with_writer(std::io::stderr).init();
     if let Err(error) = run(Options::parse()).await {
         eprintln!("error: {error}");
         return ExitCode::FAILURE;

@@ -17,10 +17,10 @@ type Answer = Result<String, Problem>;
 
 pub(crate) fn routes(node: CalculatorNode) -> Router {
     let add = async |State(node), Path(number), headers| {
-        change(node, Command::Add(number), headers).await
+        change(node, Command::Add { number }, headers).await
     };
     let subtract = async |State(node), Path(number), headers| {
-        change(node, Command::Subtract(number), headers).await
+        change(node, Command::Subtract { number }, headers).await
     };
     Router::new()
         .route("/", get(value))

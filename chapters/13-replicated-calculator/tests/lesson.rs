@@ -23,6 +23,10 @@ mod service;
 use harness::poll::blocking::{eventually, until};
 use harness::{Console, free_address};
 use lesson::{Result, claim};
+use program::calculator::Command;
+use serde::Deserialize;
+use serde::de::IntoDeserializer;
+use serde::de::value::{MapAccessDeserializer, MapDeserializer};
 use service::{Data, address, http, same};
 
 /// A running node. Dropping it is `kill -9`.
@@ -92,9 +96,19 @@ fn describe(request: &str, key: Option<&str>) -> String {
     }
 }
 
+/// Goes through serde, so that `Add { number }` and `Add(number)` both pass.
+fn add_one() -> Command {
+    fn add(fields: impl IntoDeserializer<'static>) -> Option<Command> {
+        let variant = MapDeserializer::new([("Add", fields)].into_iter());
+        Command::deserialize(MapAccessDeserializer::new(variant)).ok()
+    }
+    let command = add(vec![1]).or_else(|| add(1));
+    command.expect("`Command` should have a variant `Add` with one number")
+}
+
 #[test]
 fn every_node_adds_subtracts_and_reads() {
-    claim("13 Requests", || {
+    claim("13a Requests", || {
         let data = Data::new()?;
         let first = Node::start(&data, 1, None)?;
         let second = Node::start(&data, 2, Some(&first))?;
@@ -108,7 +122,7 @@ fn every_node_adds_subtracts_and_reads() {
 
 #[test]
 fn a_result_that_does_not_fit_changes_nothing() {
-    claim("13 An error is a result", || {
+    claim("13a An error is a result", || {
         let data = Data::new()?;
         let node = Node::start(&data, 1, None)?;
         node.answers("POST /add/5", None, 5)?;
@@ -120,7 +134,7 @@ fn a_result_that_does_not_fit_changes_nothing() {
 
 #[test]
 fn a_retry_with_a_key_counts_once_even_if_the_leader_is_killed() {
-    claim("13 A key makes a retry safe", || {
+    claim("13a A key makes a retry safe", || {
         let data = Data::new()?;
         let first = Node::start(&data, 1, None)?;
         let second = Node::start(&data, 2, Some(&first))?;
@@ -139,11 +153,11 @@ fn a_retry_with_a_key_counts_once_even_if_the_leader_is_killed() {
 
 #[test]
 fn a_node_without_a_majority_says_only_what_it_knows() {
-    claim("13 When there is no answer", || {
+    claim("13a When there is no answer", || {
         let data = Data::new()?;
         let runtime = tokio::runtime::Runtime::new()?;
         let listener = runtime.block_on(tokio::net::TcpListener::bind("127.0.0.1:0"))?;
-        let command = || raft_node::once::Keyed::new(program::calculator::Command::Add(1), None);
+        let command = || raft_node::once::Keyed::new(add_one(), None);
         let alone = runtime.block_on(minority::leader(&data, command))?;
         let node = Node {
             address: alone.address().to_owned(),
@@ -175,7 +189,7 @@ fn a_node_without_a_majority_says_only_what_it_knows() {
 
 #[test]
 fn a_restarted_node_reaches_the_same_value_in_any_environment() {
-    claim("13 Make it fail", || {
+    claim("13a Make it fail", || {
         let data = Data::new()?;
         Node::start(&data, 1, None)?.answers("POST /add/10", None, 10)?;
         let node = Node::start_with(&data, 1, None, Some("CLOSED"))?;

@@ -1,7 +1,7 @@
 //! Chapter 13: a replicated calculator with an HTTP interface.
 //!
-//! The program that the chapter builds is in `chapters`. This is the demo, which shares its
-//! state machine.
+//! The program that the chapter builds is in `chapters`. This is the demo. Its state machine has
+//! the same rules, but its commands have no field names, and it stores them by position.
 //!
 //! | module | purpose |
 //! |---|---|
@@ -21,7 +21,6 @@
 
 pub mod address;
 pub mod answer;
-#[path = "../../../chapters/13-replicated-calculator/src/calculator.rs"]
 pub mod calculator;
 pub mod cli;
 pub mod client;
