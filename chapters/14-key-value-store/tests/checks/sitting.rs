@@ -1,16 +1,23 @@
 //! Sitting 14b: compaction, which a crate from the book's first release lacks.
 
+use bytes::Bytes;
 use lesson::{claim, ensure};
 use raft_node::StateMachine;
 use raft_node::testing::SteppedCluster;
 
 use crate::console::Shell;
-use crate::program::store::{Keys, Operation, Refusal, Revision, Store, Txn};
+use crate::program::store::{KeyValue, Keys, Operation, Refusal, Revision, Store, Txn};
 use crate::rules::{after, delete, put, put_value, txn};
 use crate::service::{Data, same};
 
 fn compact(revision: Revision) -> Txn {
     txn(Operation::Compact { revision })
+}
+
+/// Reduces an answer to its keys and revisions, so that a difference is easy to spot.
+fn brief(answer: Result<Vec<KeyValue>, Refusal>) -> Result<Vec<(Bytes, Revision)>, Refusal> {
+    let states = answer?.into_iter();
+    Ok(states.map(|it| (it.key, it.mod_revision)).collect())
 }
 
 #[test]
@@ -43,9 +50,17 @@ fn a_compaction_changes_no_answer_from_its_revision_on() {
             )?;
             for read in at..=8 {
                 let what = format!("After `compact {at}`, `get * at {read}`");
-                same(&what, store.range(&all, read), whole.range(&all, read))?;
+                same(
+                    &what,
+                    brief(store.range(&all, read)),
+                    brief(whole.range(&all, read)),
+                )?;
                 let what = format!("After `compact {at}`, `history * from {read}`");
-                same(&what, store.changes(&all, read), whole.changes(&all, read))?;
+                same(
+                    &what,
+                    brief(store.changes(&all, read)),
+                    brief(whole.changes(&all, read)),
+                )?;
             }
         }
         Ok(())

@@ -4,17 +4,64 @@ use bytes::Bytes;
 use lesson::{claim, ensure};
 use raft_node::StateMachine;
 use raft_node::testing::SteppedCluster;
-use serde::de::DeserializeOwned;
-use serde_json::{Value, from_value, json};
+use serde::de::value::{Error, MapAccessDeserializer, MapDeserializer, SeqDeserializer};
+use serde::de::{Deserialize, Deserializer, IntoDeserializer, Visitor};
 
 use crate::program::store::{KeyValue, Keys, Operation, Store, Txn};
 use crate::service::same;
 
-/// Builds a value whose fields may be named or, as in the book's first release, unnamed.
-fn either<T: DeserializeOwned>(named: Value, unnamed: Value) -> T {
-    from_value(unnamed)
-        .or_else(|_| from_value(named))
-        .expect("the tests need the page's names for variants and fields")
+/// Describes a value whose fields may be named or, as in the book's first release, unnamed. No
+/// expression compiles for both, so serde builds it.
+#[derive(Clone, Copy)]
+enum Value<'a> {
+    Bytes(&'a [u8]),
+    Number(i64),
+    Fields(&'a [(&'a str, Value<'a>)]),
+    Variant(&'a str, &'a Value<'a>),
+}
+
+impl Value<'_> {
+    fn build<T: Deserialize<'static>>(self) -> T {
+        T::deserialize(self).expect("the tests need the page's names for variants and fields")
+    }
+}
+
+impl<'de> Deserializer<'de> for Value<'_> {
+    type Error = Error;
+
+    fn deserialize_any<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
+        match self {
+            Value::Bytes(bytes) => visitor.visit_bytes(bytes),
+            Value::Number(number) => visitor.visit_i64(number),
+            Value::Fields(all) => visitor.visit_map(MapDeserializer::new(all.iter().copied())),
+            Value::Variant(name, fields) => {
+                let map = MapDeserializer::new([(name, *fields)].into_iter());
+                visitor.visit_enum(MapAccessDeserializer::new(map))
+            }
+        }
+    }
+
+    fn deserialize_tuple<V: Visitor<'de>>(self, _: usize, visitor: V) -> Result<V::Value, Error> {
+        match self {
+            Value::Fields(all) => {
+                visitor.visit_seq(SeqDeserializer::new(all.iter().map(|it| it.1)))
+            }
+            _ => self.deserialize_any(visitor),
+        }
+    }
+
+    serde::forward_to_deserialize_any! {
+        bool i8 i16 i32 i64 u8 u16 u32 u64 f32 f64 char str string bytes byte_buf option unit
+        unit_struct newtype_struct seq tuple_struct map struct enum identifier ignored_any
+    }
+}
+
+impl IntoDeserializer<'_> for Value<'_> {
+    type Deserializer = Self;
+
+    fn into_deserializer(self) -> Self {
+        self
+    }
 }
 
 /// What `Store::changes` returns, in a store with or without compaction.
@@ -39,8 +86,8 @@ pub(crate) fn put(key: &'static [u8]) -> Txn {
 }
 
 pub(crate) fn put_value(key: &[u8], value: &str) -> Txn {
-    let named = json!({"Put": {"key": key, "value": value}});
-    txn(either(named, json!({"Put": [key, value]})))
+    let (key, value) = (Value::Bytes(key), Value::Bytes(value.as_bytes()));
+    txn(Value::Variant("Put", &Value::Fields(&[("key", key), ("value", value)])).build())
 }
 
 pub(crate) fn delete(prefix: &[u8]) -> Txn {
@@ -156,8 +203,8 @@ pub(crate) fn transactions() {
         let mut store = after([put(b"a"), put(b"b"), put(b"a"), delete(b"b")]);
         let read = || vec![Operation::Get(Keys::prefix(b""))];
         let compare = |key: &str, revision: i64| {
-            let named = json!({"key": key, "mod_revision": revision});
-            either(named, json!([key, revision]))
+            let (key, revision) = (Value::Bytes(key.as_bytes()), Value::Number(revision));
+            Value::Fields(&[("key", key), ("mod_revision", revision)]).build()
         };
         for (a, b, expected) in [
             (4, 5, (false, 5, 1)),
