@@ -21,10 +21,13 @@ pub struct Config {
     pub id: NodeId,
     /// The seed for randomized election timeouts and for the ids of read requests.
     ///
-    /// The same seed and the same inputs produce the same outputs. All nodes of a cluster can use
-    /// the same seed, because it is combined with the node's id. A node that serves reads should
-    /// use a different seed after each restart. Otherwise, it could mistake a response to a read
-    /// from before the restart for the response to a new one.
+    /// The same seed and the same inputs produce the same outputs. Outside tests, give each node a
+    /// random seed. A seed is combined with the node's id, but with some shared seeds, including the
+    /// default 0, nodes draw the same timeouts a few draws apart. If they also tick in step, they
+    /// can split the vote again and again.
+    ///
+    /// A node that serves reads should use a different seed after each restart. Otherwise, it could
+    /// mistake a response to a read from before the restart for the response to a new one.
     pub seed: u64,
     /// The minimum election timeout in ticks. The actual timeout is randomized between this value
     /// and twice this value (paper, section 5.2).

@@ -20,6 +20,7 @@
 //!     let mut nodes = BTreeMap::new();
 //!     for id in 1..=3 {
 //!         let storage = MemoryStorage::new();
+//!         // Fixed seeds make the run repeatable. A real node takes a random one.
 //!         let config = Config { seed: id, ..Config::new(id) };
 //!         let mut node = RawNode::new(&config, storage.clone())?;
 //!         node.bootstrap([(1, ""), (2, ""), (3, "")])?;
