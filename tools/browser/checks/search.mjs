@@ -31,7 +31,7 @@ const RANKS = [
     ['there is no leader', '#there-is-no-leader', 3],
     ['request timed out', '#a-request-times-out', 3],
     ['slow disk', '#the-disk-is-slow', 3],
-    ['compaction', '14-key-value-store.html#compaction', 3],
+    ['compaction', '14-history.html#compaction', 3],
     ['what happens when the leader crashes', '#when-the-leader-fails', 3],
     // These answers use a synonym of the query's word.
     ['holes in the log', '#catch-up', 3],
