@@ -31,7 +31,7 @@ impl Watches {
                 Some(request) = requests.next() => match request?.action {
                     Some(Action::Create(request)) => self.create(request).await?,
                     Some(Action::Cancel(request)) => self.cancel(request.watch_id).await?,
-                    None => return Err(Status::unimplemented("unsupported request")),
+                    None => {}
                 },
                 Ok(_) = self.node.wait_for(reached) => self.poll_all().await?,
                 () = self.responses.closed() => return Ok(()),

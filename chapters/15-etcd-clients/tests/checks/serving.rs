@@ -111,6 +111,33 @@ fn a_deletion_counts_its_keys_and_a_compaction_forgets_them() {
 }
 
 #[test]
+fn a_read_can_ask_for_less() {
+    async_claim("15a Reading", async |data| {
+        let server = Server::start(data, 1, None)?;
+        for key in ["a", "b"] {
+            server.put(put(key, "1")).await?;
+        }
+        let all = || range("a", "c", 0);
+        for (request, pairs, more) in [
+            (with(all(), |it| it.limit = 1), "a1", true),
+            (with(all(), |it| it.limit = 2), "a1b1", false),
+            (with(all(), |it| it.limit = -1), "a1b1", false),
+            (with(all(), |it| it.sort_order = 1), "a1b1", false),
+            (with(all(), |it| it.keys_only = true), "ab", false),
+            (with(all(), |it| it.count_only = true), "", false),
+        ] {
+            let what = format!("For {request:?}, the keys and values, `more` and `count`");
+            let response = server.range(request).await?;
+            let parts = response.kvs.into_iter().flat_map(|it| [it.key, it.value]);
+            let found = String::from_utf8(parts.flatten().collect())?;
+            let answer = (found.as_str(), response.more, response.count);
+            same(&what, answer, (pairs, more, 2))?;
+        }
+        Ok(())
+    });
+}
+
+#[test]
 fn an_unsupported_option_or_an_empty_key_is_refused() {
     async_claim("15a Refuse what you cannot do", async |data| {
         let server = Server::start(data, 1, None)?;

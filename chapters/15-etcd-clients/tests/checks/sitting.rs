@@ -10,7 +10,7 @@ use lesson::processes::until;
 use serving::{release, take};
 
 use crate::client::{Server, async_claim, put};
-use crate::program::proto::{WatchCreateRequest, watch_request::Action};
+use crate::program::proto::{WatchCreateRequest, WatchRequest, watch_request::Action};
 use crate::service::same;
 
 #[test]
@@ -23,6 +23,18 @@ fn a_watch_with_an_unsupported_option_is_refused() {
         let is_accepted = answer.is_ok_and(|it| !it.canceled);
         ensure!(!is_accepted, "A watch with `prev_kv` is accepted.");
         Ok(())
+    });
+}
+
+#[test]
+fn a_request_for_progress_leaves_the_call_open() {
+    async_claim("15b Waiting for news", async |data| {
+        let server = Server::start(data, 1, None)?;
+        let mut call = server.watches().await?;
+        call.requests.send(WatchRequest { action: None })?;
+        let id = call.create(2).await?;
+        server.put(put("a", "1")).await?;
+        call.reports(id, &[2]).await
     });
 }
 

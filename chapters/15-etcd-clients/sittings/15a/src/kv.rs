@@ -34,6 +34,13 @@ impl Kv for KvService {
         let mut request = request.into_inner();
         let at = std::mem::take(&mut request.revision);
         let may_be_stale = std::mem::take(&mut request.serializable);
+        let limit = usize::try_from(std::mem::take(&mut request.limit)).unwrap_or(0);
+        let keys_only = std::mem::take(&mut request.keys_only);
+        let count_only = std::mem::take(&mut request.count_only);
+        // Order 1 is "ascending", which the keys are anyway.
+        if request.sort_order == 1 {
+            request.sort_order = 0;
+        }
         let keys = requests::range(request)?;
         let read = move |store: &Store| {
             let now = store.revision();
@@ -46,7 +53,17 @@ impl Kv for KvService {
         };
         let (now, found) = result.map_err(convert::status)?;
         let found = found.map_err(convert::out_of_range)?;
-        Ok(Response::new(convert::range_response(&self.0, now, &found)))
+        let mut response = convert::range_response(&self.0, now, &found);
+        if count_only {
+            response.kvs.clear();
+        } else if limit > 0 && limit < found.len() {
+            response.kvs.truncate(limit);
+            response.more = true;
+        }
+        if keys_only {
+            response.kvs.iter_mut().for_each(|kv| kv.value.clear());
+        }
+        Ok(Response::new(response))
     }
 
     async fn delete_range(
