@@ -1,6 +1,6 @@
-//! Notices identical code in any language, whatever its comments and layout.
+//! Notices identical code, whatever its layout, and its comments in the style of C or a shell.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use super::engines::Form;
@@ -26,11 +26,6 @@ pub(super) fn essence(name: &str, text: &str) -> String {
             ("from course import (", "\n)"),
         ],
         "ex" | "exs" | "rb" | "sh" => &[("#", "\n")],
-        "clj" => &[(";", "\n")],
-        "erl" => &[("%", "\n")],
-        "hs" => &[("{-", "-}"), ("--", "\n")],
-        "lua" => &[("--[[", "]]"), ("--", "\n")],
-        "fs" | "ml" => &[("(*", "*)"), ("//", "\n")],
         _ => &[("/*", "*/"), ("//", "\n")],
     };
     let (mut kept, mut rest) = (String::new(), text);
@@ -74,13 +69,17 @@ pub(super) fn is_telling(answer: &str, starter: &str) -> bool {
 /// Gives a note to the students who have handed in the same code. `is_compared` chooses among the
 /// answers to the chapters' tasks.
 pub(super) fn note(students: &mut [Student<'_>], is_compared: impl Fn(&Answer<'_>) -> bool) {
-    let mut owners = BTreeMap::<_, Vec<usize>>::new();
+    let mut owners = BTreeMap::<_, BTreeSet<usize>>::new();
     for (place, student) in students.iter().enumerate() {
-        let answers = student.answers.iter();
+        let answers = student.answers();
         let answers = answers.filter(|it| !it.task.is_stage() && is_compared(it));
         let answers = answers.map(|it| (it.task.id(), of_answer(it)));
-        for key in answers.chain(engine(student).map(|it| ("the engine".to_owned(), it))) {
-            owners.entry(key).or_default().push(place);
+        for key in answers.chain(
+            engines(student)
+                .into_iter()
+                .map(|it| ("the engine".to_owned(), it)),
+        ) {
+            owners.entry(key).or_default().insert(place);
         }
     }
     for ((what, _), owners) in owners.iter().filter(|it| it.1.len() > 1) {
@@ -101,18 +100,19 @@ fn of_answer(answer: &Answer<'_>) -> String {
     }
 }
 
-/// The code of a student's engine: its main file or, if that only starts it, all the student's code.
-fn engine(student: &Student<'_>) -> Option<String> {
-    let own = |it: &&Answer<'_>| it.is_begun() && !matches!(it.form, Form::Script);
+/// The code of a student's engines: their main files or, if those are short, all the student's code.
+fn engines(student: &Student<'_>) -> Vec<String> {
+    let own = |it: &&Answer<'_>| it.is_begun() && it.form.is_code();
     let is_long = |it: &String| it.len() >= TELLING;
-    let whole = || {
+    let mut mains: Vec<_> = student.engines().filter(own).map(of_answer).collect();
+    if !mains.iter().any(is_long) {
         let read = |it: &Path| Some(essence(&it.to_string_lossy(), &read_answer(it).ok()?));
         let mut files: Vec<_> = student.code.iter().filter_map(|it| read(it)).collect();
         files.sort();
-        Some(files.concat()).filter(is_long)
-    };
-    let mut mains = student.engines().filter(own).map(of_answer);
-    mains.find(is_long).or_else(whole)
+        mains.push(files.concat());
+    }
+    mains.retain(is_long);
+    mains
 }
 
 #[cfg(test)]
@@ -129,7 +129,6 @@ mod tests {
                 "/* é\n */ f(\"//\\\\\") // \"\ng()",
                 "f(\"//\\\\\")g()",
             ),
-            ("a.hs", "f x' = 1\n-- no\n", "fx'=1"),
             ("a.js", "f() /* open", "f()/* open"),
         ] {
             assert_eq!(essence(name, text), code);

@@ -1,6 +1,5 @@
 //! Grades the programs that students wrote while following a chapter: `grade DIR 05.program`.
 
-use std::cmp::Reverse;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -37,8 +36,8 @@ pub(crate) fn grade(
         student
             .obstacles
             .extend(obstacle(&student.entries).or(all.problems.first().cloned()));
-        let best = find(student, chapter).into_iter().next();
-        if best.is_none_or(|it| student.attempt_of(&it.0) != student.last_attempt) {
+        let is_last = |it: &Found| student.attempt_of(&it.folder) == student.last_attempt;
+        if !find(student, chapter).iter().any(is_last) {
             student.doubt_last_attempt();
         }
     }
@@ -101,45 +100,44 @@ impl Class<'_> {
     }
 
     fn grade(&self, student: &Student<'_>) -> Result<Score, Failure> {
-        let mut task = TaskScore {
+        let mut best = TaskScore {
             task: format!("{}.program", self.chapter),
             title: format!("The program of chapter {}", self.chapter),
-            state: State::Missing,
-            file: None,
-            // Students type the book's program, so being the same says nothing.
-            is_the_solution: false,
-            held: 0,
             claims: self.claims.iter().map(ClaimScore::untried).collect(),
-            why: None,
+            ..TaskScore::default()
         };
-        let mut notes = Vec::new();
-        let crates = find(student, self.chapter);
-        let best = crates.iter().filter(|it| {
-            rank(student, it, self.chapter) == rank(student, &crates[0], self.chapter)
-        });
-        let mains: Vec<_> = best.map(|it| it.0.join(MAIN)).collect();
-        let mains: Vec<_> = mains.iter().map(PathBuf::as_path).collect();
-        if let Some(crowd) = versions::crowd(&mains).filter(|_| !student.is_one_person) {
-            task.leave_open(&crowd);
-        } else if let Some((folder, relative)) = crates.first() {
-            let file = task.file.insert(relative.join(MAIN)).display();
-            if crates.len() > 1 {
-                notes.push(format!(
-                    "handed in {} crates; {file} was graded",
-                    crates.len()
-                ));
-            }
-            match self.judge(folder, &mut task, &mut notes) {
+        let (untried, mut notes) = (best.clone(), Vec::new());
+        let mut crates = find(student, self.chapter);
+        let has_usual = crates.iter().any(|it| it.has_usual_name);
+        let alike = crates.iter().filter(|it| it.has_usual_name == has_usual);
+        let crowd = versions::crowd(&Vec::from_iter(alike.map(|it| &*it.main)));
+        if let Some(crowd) = crowd.filter(|_| !student.is_one_person) {
+            best.leave_open(&crowd);
+            crates.clear();
+        } else if crates.is_empty() {
+            notes.push(format!("found no {MAIN}"));
+        }
+        // Students type the book's program, so the same code is suspect only beside their own.
+        let is_ours =
+            |it: &Found| Crate::read(&it.folder).is_ok_and(|it| it.is_copy_of(&self.runner.book));
+        if crates
+            .iter()
+            .any(|it| it.has_usual_name == has_usual && !is_ours(it))
+        {
+            let spare = crates.extract_if(.., |it| is_ours(it));
+            notes.extend(spare.map(|it| versions::not_counted(&it.main)));
+        }
+        for (place, found) in crates.into_iter().enumerate() {
+            let mut task = untried.clone();
+            task.file = Some(found.main);
+            let allowed = versions::check_limit(place).map_err(Failure::Failed);
+            match allowed.and_then(|()| self.judge(&found.folder, &mut task, &mut notes)) {
                 Err(Failure::Failed(why)) => task.leave_open(&why),
                 other => other?,
             }
-            if task.held == 0 && crates.len() > 1 {
-                task.leave_open(&notes[0]);
-            }
-        } else {
-            notes.push(format!("found no {MAIN}"));
+            best.improve(task);
         }
-        Ok(Score::new(student, vec![task], notes))
+        Ok(Score::new(student, vec![best], notes))
     }
 
     fn judge(
@@ -212,33 +210,37 @@ fn walk(top: &Entry) -> impl Iterator<Item = DirEntry> {
     walk.filter_entry(is_searched).flatten()
 }
 
-/// Crates of the latest attempt come first, then those in no hidden folder, those with the name that
-/// the chapter uses, and the least deeply nested.
-fn rank<'a>(
-    student: &'a Student<'_>,
-    (folder, relative): &(PathBuf, PathBuf),
-    chapter: Chapter,
-) -> (Reverse<&'a str>, bool, bool, usize) {
-    (
-        Reverse(student.attempt_of(folder)),
-        names::has_hidden_part(relative),
-        relative.file_name() != Path::new(chapter.crate_folder()).file_name(),
-        relative.components().count(),
-    )
+/// A student's crate.
+struct Found {
+    folder: PathBuf,
+    /// The path of its main file inside the submission.
+    main: PathBuf,
+    /// Whether its folder has the name that the chapter uses.
+    has_usual_name: bool,
 }
 
-/// Finds a student's crates, the best first: the folder of each, and its path inside the submission.
-fn find(student: &Student<'_>, chapter: Chapter) -> Vec<(PathBuf, PathBuf)> {
+fn find(student: &Student<'_>, chapter: Chapter) -> Vec<Found> {
+    let is_of = |folder: &Path, chapter: Chapter| {
+        folder.file_name() == Path::new(chapter.crate_folder()).file_name()
+    };
     let mut found = Vec::new();
     for top in student.entries.iter().filter(|it| it.is_folder) {
         for folder in walk(top).filter(|it| it.file_type().is_dir()) {
             if folder.path().join(MAIN).is_file()
                 && let Ok(relative) = folder.path().strip_prefix(&top.path)
             {
-                found.push((folder.path().to_owned(), relative.to_owned()));
+                found.push(Found {
+                    main: relative.join(MAIN),
+                    has_usual_name: is_of(relative, chapter),
+                    folder: folder.into_path(),
+                });
             }
         }
     }
-    found.sort_by_key(|it| rank(student, it, chapter));
+    // The folder `mine` also has the crates of other chapters.
+    if found.iter().any(|it| it.has_usual_name) {
+        let chapters = || (0..=u8::MAX).filter_map(Chapter::new);
+        found.retain(|it| it.has_usual_name || !chapters().any(|other| is_of(&it.folder, other)));
+    }
     found
 }

@@ -26,13 +26,17 @@ pub(crate) enum Form {
 }
 
 impl Form {
-    /// Files of the same rank compete. Across ranks, the lowest that starts is graded.
+    /// Of the ways to start one version, the lowest rank that works is graded.
     pub(super) fn rank(&self) -> u8 {
         match self {
             Form::Named(_) => 0,
             Form::Script => 1,
             Form::Rust | Form::Source { .. } => 2,
         }
+    }
+
+    pub(super) fn is_code(&self) -> bool {
+        !matches!(self, Form::Script)
     }
 
     pub(super) fn is_main(&self) -> bool {

@@ -1,5 +1,7 @@
 //! Picks the line for a note from what a compiler, an interpreter or a shell has printed.
 
+use std::path::{Path, PathBuf};
+
 /// The maximum length of a quoted line.
 const MAX_CHARACTERS: usize = 200;
 
@@ -55,6 +57,76 @@ pub(super) fn missing_program(errors: &str) -> Option<String> {
         .any(|it| errors.contains(it));
     told.map(str::to_owned)
         .or_else(|| has_code.then(|| quote(errors)))
+}
+
+/// What compilers, interpreters and package managers say about a package that they cannot get.
+const NO_PACKAGE: [&[&str]; 9] = [
+    // Python
+    &[
+        "No module named",
+        "cannot import name",
+        "No matching distribution",
+    ],
+    // Go
+    &[
+        "module provides package",
+        "cannot find package",
+        "go.sum entry",
+        "is not in GOROOT",
+        "is not in std",
+        "requires go",
+        "requires Go",
+        "go: download",
+        "module lookup disabled",
+    ],
+    // JavaScript
+    &["Cannot find module", "Cannot find package"],
+    // Java and C#
+    &[
+        "error: package ",
+        "NoClassDefFoundError",
+        "Could not resolve",
+        "error NU1",
+    ],
+    // C and C++
+    &[
+        ".h: No such file",
+        ".hpp: No such file",
+        "' file not found",
+        "cannot find -l",
+        "cannot open shared object",
+    ],
+    // Rust
+    &[
+        "no matching package",
+        "error: failed to get",
+        "error: failed to download",
+    ],
+    // Ruby and Perl
+    &["cannot load such file", " in @INC"],
+    // Lua and PHP
+    &["' not found:", "Failed opening required"],
+    // Haskell and Swift
+    &["Could not find module", "no such module"],
+];
+
+/// The note on a package that the engine lacks, unless that is one of its `own` files or ours.
+pub(super) fn missing_package(errors: &str, own: &[PathBuf]) -> Option<String> {
+    let signs = NO_PACKAGE.concat();
+    let line = errors
+        .lines()
+        .find(|line| signs.iter().any(|it| line.contains(it)))?;
+    let is_own = |name: &str| {
+        let stem = Path::new(name).file_stem();
+        name == "course" || name.starts_with('.') || own.iter().any(|it| it.file_stem() == stem)
+    };
+    let is_students_mistake = line.rsplit('\'').nth(1).is_some_and(is_own);
+    (!is_students_mistake).then(|| {
+        format!(
+            "this machine lacks a package, or a file was not handed in: {}",
+            quote(line)
+        )
+    })
 }
 
 #[cfg(test)]

@@ -9,7 +9,7 @@ use catalogue::FOLDER;
 use super::class_list::ClassList;
 use super::known::Known;
 use super::search::{Answer, Place, Search};
-use super::versions::Rival;
+use super::versions::Version;
 use super::{GradeOptions, copies, engines, names, results, students};
 use crate::failure::Failure;
 
@@ -30,9 +30,8 @@ pub(crate) struct Student<'a> {
     pub(super) last_attempt: String,
     /// The files and folders, under the names that the student gave them.
     pub(super) entries: Vec<Entry>,
-    /// One answer for each task that has any, in the tasks' order. The course may have several, in
-    /// the order in which to try them.
-    pub(crate) answers: Vec<Answer<'a>>,
+    /// The versions of all answers, in the tasks' order. A starter is one only if there is no other.
+    pub(super) versions: Vec<Version<'a>>,
     /// Files that were not graded, and decisions that the teacher should know about.
     pub(crate) notes: Vec<String>,
     /// The notes on places that may hide an answer, such as an archive.
@@ -43,7 +42,8 @@ pub(crate) struct Student<'a> {
     pub(crate) sources: Vec<String>,
     /// The student's own code in languages other than Rust.
     pub(super) code: Vec<PathBuf>,
-    pub(super) rivals: Vec<Rival<'a>>,
+    /// The note on code in a file that cannot be run, such as a notebook. It makes a zero doubtful.
+    pub(super) misfit: Option<String>,
     /// The note that this may be the work of several students.
     pub(super) crowd: Option<String>,
 }
@@ -67,9 +67,13 @@ impl<'a> Student<'a> {
         }
     }
 
+    pub(super) fn answers(&self) -> impl Iterator<Item = &Answer<'a>> {
+        self.versions.iter().flat_map(Version::files)
+    }
+
     /// The answers to the course.
     pub(super) fn engines(&self) -> impl Iterator<Item = &Answer<'a>> {
-        self.answers.iter().filter(|it| it.task.is_stage())
+        self.answers().filter(|it| it.task.is_stage())
     }
 }
 
@@ -142,7 +146,7 @@ pub(crate) fn read<'a>(
         search.finish(student, options.run.is_some());
         let is_last =
             |it: &Answer<'_>| it.is_begun() && student.attempt_of(&it.path) == student.last_attempt;
-        if !student.answers.iter().any(is_last) {
+        if !student.answers().any(is_last) {
             student.doubt_last_attempt();
         }
         // A file without an owner may be this student's.
@@ -150,7 +154,7 @@ pub(crate) fn read<'a>(
     }
     // A hidden folder without work belongs to an editor or the like.
     let is_idle =
-        |it: &Student<'_>| it.answers.is_empty() && it.sources.is_empty() && it.unread.is_none();
+        |it: &Student<'_>| it.versions.is_empty() && it.sources.is_empty() && it.unread.is_none();
     all.students
         .retain(|it| is_single || !(names::is_hidden(&it.id) && is_idle(it)));
     copies::note(&mut all.students, |answer| {

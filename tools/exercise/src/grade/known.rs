@@ -13,6 +13,24 @@ use crate::code;
 use crate::failure::Failure;
 use crate::text;
 
+/// The book's solutions to the stages of the course.
+const STAGES: [&str; 6] = [
+    course_file!("stages/1/solution.rs"),
+    course_file!("stages/2/solution.rs"),
+    course_file!("stages/3/solution.rs"),
+    course_file!("stages/4/solution.rs"),
+    course_file!("stages/5/solution.rs"),
+    course_file!("stages/6/solution.rs"),
+];
+
+/// The stage whose solution in Rust this text is a copy of.
+pub(super) fn stage_of(text: &str) -> Option<u32> {
+    (1..)
+        .zip(STAGES)
+        .find(|it| code::is_same(text, it.1))
+        .map(|it| it.0)
+}
+
 /// A task with its starter and its solution, to compare answers with.
 #[derive(Debug)]
 pub(crate) struct Known<'a> {
@@ -63,7 +81,7 @@ impl<'a> Known<'a> {
             task,
             is_asked: true,
             starter: course_file!("starter.rs").to_owned(),
-            solution: course_file!("stages/1/solution.rs").to_owned(),
+            solution: STAGES[0].to_owned(),
         }
     }
 
@@ -71,6 +89,7 @@ impl<'a> Known<'a> {
         if code::is_same(answer, &self.starter) {
             Likeness::Starter
         } else if code::is_copy(answer, &self.solution)
+            || self.task.is_stage() && stage_of(answer).is_some()
             || code::is_same(answer, &self.solution) && copies::is_telling(answer, &self.starter)
         {
             Likeness::Solution

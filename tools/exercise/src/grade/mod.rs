@@ -6,7 +6,7 @@
 //! | `students` | sorts its entries by student |
 //! | `class_list` | reads a learning platform's class list, and fills in the marks |
 //! | `search` | finds the answers in one student's submission |
-//! | `versions` | chooses among several versions of an answer |
+//! | `versions` | lists the versions of an answer, of which the best counts |
 //! | `copies` | notices identical code |
 //! | `known` | recognizes which task a file answers |
 //! | `engines` | recognizes the files of an engine in another language |
@@ -122,7 +122,7 @@ pub(crate) fn grade(
     let known = tasks_of_all.map(|task| Known::read(&workspace.root, task, tasks));
     let mut known = known.collect::<Result<Vec<_>, _>>()?;
     let mut all = read(Some(&workspace.root), &known, !tasks.is_empty(), options)?;
-    let begun = all.students.iter().flat_map(|student| &student.answers);
+    let begun = all.students.iter().flat_map(Student::answers);
     let begun: Vec<_> = begun.filter(|answer| answer.is_begun()).collect();
     // A script among the answers to a chapter must not make the course count for everybody.
     let has_engines = begun.iter().all(|it| it.task.is_stage())
@@ -181,7 +181,7 @@ pub(crate) fn grade(
     class.prove_solutions()?;
     let answers = |student: &Student<'_>| {
         let has_engine = class.stages.is_some() && student.engines().next().is_some();
-        let to_try = student.answers.iter().filter(|it| class.is_to_try(it));
+        let to_try = student.answers().filter(|it| class.is_to_try(it));
         to_try.map(|_| 1).sum::<u32>() + u32::from(has_engine)
     };
     grade_class(&all, options, answers, |student, interim| {
@@ -226,7 +226,7 @@ fn read<'a>(
     }
     let has_work = |it: &Student<'_>| {
         let is_expected = all.is_single || options.run.is_some() || !it.sources.is_empty();
-        it.answers.iter().any(Answer::is_begun) || has_tasks && is_expected
+        it.answers().any(Answer::is_begun) || has_tasks && is_expected
     };
     if all.students.iter().any(has_work) {
         return Ok(all);
@@ -322,21 +322,32 @@ impl<'a> Class<'a, '_> {
     }
 
     fn grade_one(&self, student: &Student<'a>, interim: Interim<'_>) -> Result<Score, Failure> {
-        let texts = student
-            .answers
-            .iter()
-            .filter(|answer| self.is_to_try(answer));
-        let texts = texts.filter_map(|answer| Some((answer.task, answer.text.clone().ok()?)));
-        let built = self.builder.build(&texts.collect::<Vec<_>>())?;
         let mut tasks = Vec::new();
-        for task in &self.asked {
-            let is_its = |key: &Task| key.key() == task.key();
-            let answer = student.answers.iter().find(|answer| is_its(answer.task));
-            let built = built
-                .iter()
-                .find(|(task, _)| is_its(task))
-                .map(|(_, built)| built);
-            tasks.push(self.score(task, answer, built)?);
+        // Each round compiles one version of every task, because that takes only one run of cargo.
+        for round in 0.. {
+            let version = |task: &&Task| {
+                student
+                    .answers()
+                    .filter(|it| it.task.key() == task.key())
+                    .nth(round)
+            };
+            let answers: Vec<_> = self.asked.iter().map(version).collect();
+            if round > 0 && answers.iter().all(Option::is_none) {
+                break;
+            }
+            let to_try = answers.iter().flatten().filter(|it| self.is_to_try(it));
+            let texts = to_try.filter_map(|it| Some((it.task, it.text.clone().ok()?)));
+            let built = match versions::check_limit(round) {
+                Ok(()) => self.builder.build(&texts.collect::<Vec<_>>())?,
+                Err(why) => texts
+                    .map(|it| (it.0, Built::Unclear(why.clone())))
+                    .collect(),
+            };
+            let scores = self.asked.iter().zip(answers).map(|(task, answer)| {
+                let built = built.iter().find(|it| it.0.key() == task.key());
+                self.score(task, answer, built.map(|it| &it.1))
+            });
+            versions::improve(&mut tasks, scores.collect::<Result<_, _>>()?);
         }
         let mut notes = Vec::new();
         if let Some(stages) = &self.stages {

@@ -1,6 +1,6 @@
 //! Grades an engine that is a program of its own, in any language.
 //!
-//! A submission may offer several ways to start it: the teacher's `--run`, its own `run.sh`, and
+//! A version may offer several ways to start it: the teacher's `--run`, its own `run.sh`, and
 //! the usual command of its language. The first that greets the grader is graded.
 
 use std::path::{self, Path, PathBuf};
@@ -19,6 +19,7 @@ use crate::failure::Failure;
 use crate::progress;
 
 /// The result for a submission whose engine, if it has one, is a program.
+#[derive(Default)]
 pub(super) struct Graded {
     pub(super) tasks: Vec<TaskScore>,
     pub(super) notes: Vec<String>,
@@ -31,12 +32,14 @@ impl Graded {
             .any(|it| it.state == State::Tried || it.has_verdicts())
     }
 
-    /// How many claims could still hold, and how many do. Compared in this order, work that was not
-    /// graded never loses to a lower mark.
-    fn merit(&self) -> (usize, usize) {
-        let held: usize = self.tasks.iter().map(|it| it.held).sum();
+    fn held(&self) -> usize {
+        self.tasks.iter().map(|it| it.held).sum()
+    }
+
+    /// Among engines that start, work that was not graded never loses to a lower mark.
+    fn merit(&self) -> (bool, usize, usize) {
         let open: usize = self.tasks.iter().map(TaskScore::not_graded).sum();
-        (held + open, held)
+        (self.has_started(), self.held() + open, self.held())
     }
 }
 
@@ -57,10 +60,14 @@ pub(super) struct Programs<'a> {
 }
 
 impl Programs<'_> {
-    /// Returns `None` if there is no way to start the submission.
-    pub(super) fn grade(&self, student: &Student<'_>) -> Result<Option<Graded>, Failure> {
-        let begun = student.engines().filter(|it| it.is_begun());
-        let (rust, answers): (Vec<_>, Vec<_>) = begun.partition(|it| matches!(it.form, Form::Rust));
+    /// Returns `None` if there is no way to start the version that has these `files`.
+    pub(super) fn grade(
+        &self,
+        student: &Student<'_>,
+        files: &[&Answer<'_>],
+    ) -> Result<Option<Graded>, Failure> {
+        let (rust, answers): (Vec<&Answer<'_>>, Vec<_>) =
+            files.iter().partition(|it| matches!(it.form, Form::Rust));
         // A command such as `make run` fits any project, but `node raft.js` only one with that file.
         let run = self.options.run.as_deref();
         let is_general =
@@ -79,7 +86,7 @@ impl Programs<'_> {
         };
         let (theirs, has_other_library) = attempt(Library::Keep)?;
         let claims: usize = self.stages.iter().map(|it| it.about.claims.len()).sum();
-        if !has_other_library || theirs.as_ref().is_some_and(|it| it.merit().1 == claims) {
+        if !has_other_library || theirs.as_ref().is_some_and(|it| it.held() == claims) {
             return Ok(theirs);
         }
         // The library may be outdated, or the student may have added to it.
@@ -183,7 +190,7 @@ impl Programs<'_> {
             Some(Graded { tasks, notes })
         };
         for (way, errors) in &failed {
-            if let Some(why) = self.lack_of_machine(way, errors)? {
+            if let Some(why) = self.lack_of_machine(way, errors, student)? {
                 return Ok(untried(way, State::NotGraded, &why, Vec::new()));
             }
         }
@@ -205,12 +212,20 @@ impl Programs<'_> {
     }
 
     /// Returns what this machine lacks, if that may be why an engine does not start.
-    fn lack_of_machine(&self, way: &Way<'_>, errors: &str) -> Result<Option<String>, Failure> {
+    fn lack_of_machine(
+        &self,
+        way: &Way<'_>,
+        errors: &str,
+        student: &Student<'_>,
+    ) -> Result<Option<String>, Failure> {
         let command = &way.command;
         if let Some(line) = errors::missing_program(errors) {
             return Ok(Some(format!(
                 "`{command}` needs a program that this machine lacks: {line}"
             )));
+        }
+        if let Some(why) = errors::missing_package(errors, &student.code) {
+            return Ok(Some(why));
         }
         let Some(language) = way.answer.and_then(|it| it.form.language()) else {
             return Ok(None);
@@ -243,43 +258,25 @@ impl Programs<'_> {
     ) -> Result<Graded, Failure> {
         let program = self.grader.with_command(&way.command);
         // The engine's own file tells whether it is a copy, which a script does not.
-        let inside = ways
-            .iter()
-            .rev()
-            .filter(|it| it.folder.starts_with(&way.folder));
-        let source = inside
-            .filter_map(|it| it.answer)
-            .find(|it| it.form.language().is_some());
-        let answer = way
-            .answer
-            .filter(|it| !matches!(it.form, Form::Script))
-            .or(source)
-            .or(way.answer);
+        let answer = ways
+            .last()
+            .filter(|it| it.folder.starts_with(&way.folder))
+            .unwrap_or(way)
+            .answer;
         let copied =
-            source.and_then(|it| copies::stage_of(it.form.language()?, it.text.as_ref().ok()?));
+            answer.and_then(|it| copies::stage_of(it.form.language()?, it.text.as_ref().ok()?));
         let run = |stage: &Task| program.scores(&way.folder, stage, &self.options.trial());
-        let tasks = stages::score_each(self.stages, answer, copied, run, self.interim)?;
+        let mut tasks = stages::score_each(self.stages, answer, copied, run, self.interim)?;
+        // An engine may import a package only when it first needs it.
+        for task in &mut tasks {
+            task.doubt_failures(|why| errors::missing_package(why, &student.code));
+        }
         let mut notes = Vec::new();
-        let is_used = |it: &&Answer<'_>| {
-            [answer, way.answer]
-                .iter()
-                .flatten()
-                .any(|used| used.path == it.path)
-        };
-        let unused = student.engines().filter(|it| it.is_begun() && !is_used(it));
-        let mut unused: Vec<_> = unused.map(|it| it.file.display().to_string()).collect();
-        unused.dedup();
         let is_as_told = self.options.run.is_none()
             || way
                 .answer
                 .is_none_or(|it| matches!(it.form, Form::Named(_)));
-        if !unused.is_empty() {
-            notes.push(format!(
-                "graded with `{}`; also found: {}",
-                way.command,
-                unused.join(", ")
-            ));
-        } else if !is_as_told {
+        if !is_as_told {
             notes.push(format!(
                 "graded with `{}`, because --run does not fit",
                 way.command

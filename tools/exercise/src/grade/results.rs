@@ -120,7 +120,7 @@ pub(super) fn grade_class<'a>(
     let began = Instant::now();
     let mut written = Vec::new();
     for (number, student) in (1..).zip(students) {
-        // An engine may be graded twice, with different libraries.
+        // There may be several versions.
         let best = Cell::new(0);
         let score = grade_one(student, &|tasks| {
             let score = Score::new(student, tasks, Vec::new());

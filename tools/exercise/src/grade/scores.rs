@@ -5,12 +5,12 @@
 
 use std::path::PathBuf;
 
-use catalogue::{COURSE, Claim, Task, Wrong};
+use catalogue::{Claim, Task, Wrong};
 use serde::{Serialize, Serializer};
 
 use super::handed_in::Student;
 use super::known::Likeness;
-use super::search::Answer;
+use super::search::{Answer, listed};
 use super::witness::Trial;
 use crate::claims::Outcome;
 use crate::course::{Scored, Verdict};
@@ -51,7 +51,7 @@ pub(crate) struct Score {
     pub(crate) notes: Vec<String>,
 }
 
-#[derive(Clone, Debug, Serialize)]
+#[derive(Clone, Debug, Default, Serialize)]
 pub(crate) struct TaskScore {
     /// The task's number, such as `01.2`.
     pub(crate) task: String,
@@ -67,11 +67,16 @@ pub(crate) struct TaskScore {
     pub(crate) claims: Vec<ClaimScore>,
     /// Why claims were not tested: the compiler's errors, for example.
     pub(crate) why: Option<String>,
+    /// The other versions that were graded, each with its score.
+    #[serde(skip)]
+    pub(crate) others: Vec<String>,
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+/// Of two versions with the same score, the one with the later state tells the student more.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum State {
+    #[default]
     Missing,
     /// The answer is the starter.
     NotBegun,
@@ -115,28 +120,20 @@ impl Score {
     pub(crate) fn new(
         student: &Student<'_>,
         mut tasks: Vec<TaskScore>,
-        notes: Vec<String>,
+        mut notes: Vec<String>,
     ) -> Self {
         for task in &mut tasks {
-            let is_its =
-                |it: &Task| it.id() == task.task || it.is_stage() && task.task.starts_with(COURSE);
-            let rival = student
-                .rivals
-                .iter()
-                .find(|it| (task.held == 0 || it.is_tied) && is_its(it.task));
+            let misfit = student.misfit.as_ref().filter(|_| task.held == 0);
             // An answer that was not found may still have been handed in.
             let is_absent = matches!(task.state, State::Missing | State::NotBegun);
             let obstacle = student.obstacles.first().filter(|_| is_absent);
             if let Some(why) = student.crowd.as_ref().or(obstacle) {
                 task.leave_open(why);
-            } else if let Some(doubt) = student.unread.as_ref().or(rival.map(|it| &it.note)) {
-                let mut claims = std::mem::take(&mut task.claims);
-                for claim in claims.iter_mut().filter(|it| it.is_graded && !it.holds) {
-                    claim.leave_open(doubt);
-                }
-                task.set_claims(claims);
+            } else if let Some(doubt) = student.unread.as_ref().or(misfit) {
+                task.doubt_failures(|_| Some(doubt.clone()));
             }
         }
+        notes.extend(tasks.iter().filter_map(TaskScore::choice));
         let held = tasks.iter().map(|task| task.held).sum();
         let claims = tasks.iter().map(|task| task.claims.len()).sum();
         Score {
@@ -237,6 +234,54 @@ impl TaskScore {
         Ok(Self::of(stage, answer, State::Tried, claims, None))
     }
 
+    /// Takes the score of another version if that is better. Claims that may still hold count first,
+    /// so work that was not graded never loses to a lower mark.
+    pub(super) fn improve(&mut self, mut other: Self) {
+        let merit = |it: &Self| (it.held + it.not_graded(), it.held, it.state);
+        if merit(&other) > merit(self) {
+            std::mem::swap(self, &mut other);
+        }
+        self.others.append(&mut other.others);
+        self.others.extend(other.file_and_score());
+    }
+
+    fn file_and_score(&self) -> Option<String> {
+        Some(format!(
+            "{} ({})",
+            self.file.as_ref()?.display(),
+            self.in_words()
+        ))
+    }
+
+    /// The score, or why there is none.
+    pub(crate) fn in_words(&self) -> String {
+        match self.state {
+            State::Tried => format!("{} of {}", self.held, self.claims.len()),
+            other => other.words().to_owned(),
+        }
+    }
+
+    /// Says which of several versions counts.
+    fn choice(&self) -> Option<String> {
+        let best = self.file_and_score().filter(|_| !self.others.is_empty())?;
+        Some(format!(
+            "in {}, {best} counts, not {}",
+            self.task,
+            listed(&self.others)
+        ))
+    }
+
+    /// Leaves each failed claim open for whose explanation `doubt` returns a reason.
+    pub(super) fn doubt_failures(&mut self, doubt: impl Fn(&str) -> Option<String>) {
+        let mut claims = std::mem::take(&mut self.claims);
+        for claim in claims.iter_mut().filter(|it| it.is_graded && !it.holds) {
+            if let Some(why) = doubt(claim.why.as_deref().unwrap_or_default()) {
+                claim.leave_open(&why);
+            }
+        }
+        self.set_claims(claims);
+    }
+
     /// The number of claims without a verdict.
     pub(super) fn not_graded(&self) -> usize {
         self.claims.iter().filter(|claim| !claim.is_graded).count()
@@ -252,7 +297,7 @@ impl TaskScore {
     pub(super) fn set_claims(&mut self, claims: Vec<ClaimScore>) {
         if let Some(open) = claims.iter().find(|claim| !claim.is_graded) {
             self.state = State::NotGraded;
-            self.why.clone_from(&open.why);
+            self.why = open.why.clone().or(self.why.take());
         }
         self.held = claims.iter().filter(|claim| claim.holds).count();
         self.claims = claims;
@@ -280,9 +325,8 @@ impl TaskScore {
             state,
             file: answer.map(|answer| answer.file.clone()),
             is_the_solution: answer.is_some_and(|it| it.likeness == Likeness::Solution),
-            held: 0,
-            claims: Vec::new(),
             why: why.map(|why| shortened(&why)),
+            ..TaskScore::default()
         };
         score.set_claims(claims.collect());
         score

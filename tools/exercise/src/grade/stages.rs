@@ -9,11 +9,11 @@ use super::programs::{Graded, Programs};
 use super::results::Interim;
 use super::scores::{State, TaskScore};
 use super::search::{Answer, listed};
-use super::{GradeOptions, errors};
+use super::{GradeOptions, errors, known, versions};
 use crate::check::Workspace;
 use crate::course::{Built, Check, Grader, Profile, Program, Scored, Verdict};
 use crate::failure::Failure;
-use crate::{code, text};
+use crate::text;
 
 /// A stage may take this many times as long as a task of a chapter. The grader limits each call of
 /// an engine, so reaching this limit proves no mistake, and leaves the remaining claims open.
@@ -25,17 +25,11 @@ const STOPPED: &str = "grading was stopped, or ran out of time, before this stag
 pub(crate) struct Stages<'a> {
     /// The stages, with their claims filled in.
     asked: Vec<Task>,
-    rust: Option<Rust>,
+    /// The grader for engines in Rust.
+    rust: Option<Grader>,
     /// The grader for engines that are programs.
     program: Option<Program>,
     options: &'a GradeOptions,
-}
-
-/// What engines in Rust need.
-struct Rust {
-    grader: Grader,
-    /// The book's solutions to all stages.
-    solutions: Vec<String>,
 }
 
 impl<'a> Stages<'a> {
@@ -81,18 +75,15 @@ impl<'a> Stages<'a> {
     /// Grades the book's own solution, which also tells what the claims are.
     fn prepare_rust(&mut self, workspace: &Workspace, stages: &[&Task]) -> Result<(), Failure> {
         let root = &workspace.root;
-        let solutions = workspace
-            .course
-            .iter()
-            .map(|it| text::read(&root.join(it.solution())));
-        let solutions: Vec<_> = solutions.collect::<Result<_, _>>()?;
+        let last = workspace.course.last().map(Task::solution);
+        let solution = text::read(&root.join(last.unwrap_or_default()))?;
         let grader = Grader::build(root, Profile::Quick)?;
         let wrong = |why: &str| {
             Failure::Failed(format!(
                 "nobody was graded, because the book's own engine fails on this machine: {why}"
             ))
         };
-        let engine = match grader.compile_text(solutions.last().map_or("", String::as_str))? {
+        let engine = match grader.compile_text(&solution)? {
             Built::Ready(engine) => engine,
             Built::Broken(errors) => return Err(wrong(&errors)),
         };
@@ -107,7 +98,7 @@ impl<'a> Stages<'a> {
                 engine.checks(stage, self.options.seeds)?,
             ));
         }
-        self.rust = Some(Rust { grader, solutions });
+        self.rust = Some(grader);
         Ok(())
     }
 
@@ -118,15 +109,38 @@ impl<'a> Stages<'a> {
         interim: Interim<'_>,
     ) -> Result<Graded, Failure> {
         interim(self.untried(None, State::NotGraded, Some(STOPPED)).tasks)?;
-        match self.try_to_grade(student, interim) {
-            Err(Failure::Failed(why)) => {
-                Ok(self.untried(student.engines().next(), State::NotGraded, Some(&why)))
-            }
-            other => other,
+        let begun = student
+            .versions
+            .iter()
+            .filter(|it| it.answer.task.is_stage() && it.answer.is_begun());
+        let mut all: Vec<Vec<_>> = begun.map(|it| it.files().collect()).collect();
+        if all.is_empty() {
+            // The teacher's command may start code that the search does not know.
+            all.push(Vec::new());
         }
+        let mut best = Graded::default();
+        for (place, files) in all.iter().enumerate() {
+            let answer = files.last().copied();
+            let allowed = versions::check_limit(place).map_err(Failure::Failed);
+            let graded = match allowed.and_then(|()| self.grade_version(student, files, interim)) {
+                Err(Failure::Failed(why)) => self.untried(answer, State::NotGraded, Some(&why)),
+                other => other?,
+            };
+            versions::improve(&mut best.tasks, graded.tasks);
+            let file = answer.filter(|_| all.len() > 1);
+            let prefix = file.map_or(String::new(), |it| format!("{}: ", it.file.display()));
+            best.notes
+                .extend(graded.notes.iter().map(|note| format!("{prefix}{note}")));
+        }
+        Ok(best)
     }
 
-    fn try_to_grade(&self, student: &Student<'_>, interim: Interim<'_>) -> Result<Graded, Failure> {
+    fn grade_version(
+        &self,
+        student: &Student<'_>,
+        files: &[&Answer<'_>],
+        interim: Interim<'_>,
+    ) -> Result<Graded, Failure> {
         let mut as_program = None;
         if let Some(grader) = &self.program {
             let (stages, options) = (&self.asked[..], self.options);
@@ -136,27 +150,12 @@ impl<'a> Stages<'a> {
                 options,
                 interim,
             }
-            .grade(student)?;
+            .grade(student, files)?;
         }
-        let in_rust = student
-            .engines()
-            .find(|it| it.is_begun() && matches!(it.form, Form::Rust));
+        let in_rust = files.iter().find(|it| matches!(it.form, Form::Rust));
         match (as_program, in_rust) {
             (Some(graded), in_rust) if graded.has_started() || in_rust.is_none() => Ok(graded),
-            (as_program, Some(answer)) => {
-                let mut graded = self.grade_rust(answer, interim)?;
-                if let Some(other) = student
-                    .engines()
-                    .find(|it| it.is_begun() && it.path != answer.path)
-                    && as_program.is_some()
-                {
-                    let (file, other) = (answer.file.display(), other.file.display());
-                    graded.notes.push(format!(
-                        "{file} was graded, because {other} starts no engine"
-                    ));
-                }
-                Ok(graded)
-            }
+            (_, Some(answer)) => self.grade_rust(answer, interim),
             _ if !student.sources.is_empty() => Err(Failure::Failed(format!(
                 "found {}, but no way to start an engine. Add a {SCRIPT}, or use --run",
                 listed(&student.sources)
@@ -169,7 +168,7 @@ impl<'a> Stages<'a> {
     }
 
     fn grade_rust(&self, answer: &Answer<'_>, interim: Interim<'_>) -> Result<Graded, Failure> {
-        let Some(Rust { grader, solutions }) = &self.rust else {
+        let Some(grader) = &self.rust else {
             return Err(Failure::Failed(format!(
                 "{} is in Rust, which needs the repository. Grade the class with `cargo exercise grade`",
                 answer.file.display()
@@ -190,12 +189,11 @@ impl<'a> Stages<'a> {
                 });
             }
         };
-        let copied = (1..).zip(solutions).find(|it| code::is_same(text, it.1));
         let run = |stage: &Task| engine.scores(stage, &self.options.trial());
         let tasks = score_each(
             &self.asked,
             Some(answer),
-            copied.map(|it| it.0),
+            known::stage_of(text),
             run,
             interim,
         )?;

@@ -1,63 +1,174 @@
-//! Chooses among several versions of an answer.
+//! Lists the versions of an answer. Each is graded, and the best one counts.
 
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use catalogue::{FOLDER, Task};
+use catalogue::FOLDER;
 
 use super::engines::{self, Form};
 use super::handed_in::Student;
+use super::known::Likeness;
 use super::names;
+use super::scores::TaskScore;
 use super::search::{Answer, listed};
-use crate::code;
 
-/// A version that was not graded. It makes a zero doubtful.
+/// The maximum number of versions that are graded for one task.
+const MAX_VERSIONS: usize = 5;
+
+/// One answer to a task, with the files that may start it.
 #[derive(Debug)]
-pub(super) struct Rival<'a> {
-    pub(super) task: &'a Task,
-    pub(super) note: String,
-    /// Whether it ranks as high as the graded version, which makes any failure doubtful.
-    pub(super) is_tied: bool,
+pub(super) struct Version<'a> {
+    pub(super) answer: Answer<'a>,
+    /// The file that `--run` names, and the script, in the order in which to try them.
+    launchers: Vec<Answer<'a>>,
 }
 
-impl<'a> Rival<'a> {
-    pub(super) fn new(task: &'a Task, note: String) -> Self {
-        Rival {
-            task,
-            note,
-            is_tied: false,
-        }
+impl<'a> Version<'a> {
+    pub(super) fn files(&self) -> impl Iterator<Item = &Answer<'a>> {
+        self.launchers.iter().chain([&self.answer])
     }
 }
 
-/// Gives the student the best of the files that answer `task`: one for each way to start it.
-pub(super) fn keep<'a>(task: &'a Task, mut all: Vec<Answer<'a>>, student: &mut Student<'a>) {
-    let attempt = |answer: &Answer<'_>| student.attempt_of(&answer.path).to_owned();
-    let begun = || all.iter().filter(|it| it.is_begun());
-    let attempts: BTreeSet<_> = begun().map(attempt).collect();
-    if let Some(latest) = attempts.last().filter(|_| attempts.len() > 1) {
-        // An attempt may replace only a module of the program.
-        let is_whole = begun().any(|it| attempt(it) == *latest && it.form.is_main());
-        all.retain(|it| !is_whole || attempt(it) == *latest);
-        if is_whole {
-            let note = format!("{} was graded from the attempt of {latest}", subject(task));
-            student.notes.push(note);
-        }
-    }
+/// Gives the student the versions among `all`, the files that answer one task.
+pub(super) fn keep<'a>(mut all: Vec<Answer<'a>>, student: &mut Student<'a>) {
     // Editors keep earlier versions in hidden folders.
     if all.iter().any(|it| it.is_begun() && !it.is_hidden()) {
         all.retain(|it| !it.is_hidden());
     }
-    let mains = all.iter().filter(|it| it.is_begun() && it.form.is_main());
-    let files: Vec<_> = mains.map(|it| it.file.as_path()).collect();
-    if !student.is_one_person && student.crowd.is_none() {
-        student.crowd = crowd(&files);
+    all.sort_by_key(|it| it.file.as_os_str().len());
+    let (begun, starters): (Vec<_>, Vec<_>) = all.into_iter().partition(Answer::is_begun);
+    let mut versions = with_launchers(begun);
+
+    let is_ours = |it: &Answer<'_>| it.likeness == Likeness::Solution;
+    let is_own = |it: &Answer<'_>| !is_ours(it) && it.form.is_main() && it.text.is_ok();
+    let has_own = (versions.iter()).any(|it| is_own(&it.answer) && it.answer.form.is_code());
+    let has_only_ours = versions.iter().all(|it| is_ours(&it.answer))
+        && starters.is_empty()
+        && student.sources.is_empty();
+    let is_spare = |Version { answer, .. }: &mut Version<'_>| {
+        is_ours(answer) && !has_only_ours && (has_own || !is_in_place(answer, &starters))
+    };
+    let spare = versions.extract_if(.., is_spare);
+    student
+        .notes
+        .extend(spare.map(|it| not_counted(&it.answer.file)));
+
+    // The other modules of a program are not versions of it.
+    if versions
+        .iter()
+        .any(|it| it.answer.form.is_main() && it.answer.form.is_code())
+    {
+        versions.retain(|it| it.answer.form.is_main() || !it.launchers.is_empty());
     }
-    while let Some(rank) = all.iter().map(|it| it.form.rank()).min() {
-        let versions = all.extract_if(.., |it| it.form.rank() == rank);
-        let chosen = choose(task, versions.collect(), student);
-        student.answers.extend(chosen);
+    if !student.is_one_person && student.crowd.is_none() {
+        student.crowd = crowd(&Vec::from_iter(versions.iter().map(|it| &*it.answer.file)));
+    }
+    let mut kept: Vec<Version<'_>> = Vec::new();
+    for version in versions {
+        if !kept.iter().any(|it| is_same(&it.answer, &version.answer)) {
+            kept.push(version);
+        }
+    }
+    if kept.is_empty() {
+        kept.extend(with_launchers(starters).into_iter().next());
+    }
+    student.versions.extend(kept);
+}
+
+pub(super) fn not_counted(copy: &Path) -> String {
+    let copy = copy.display();
+    format!("{copy} does not count, because it is a copy of the book's solution")
+}
+
+/// A launcher that starts none of the other files is a version by itself.
+fn with_launchers(mut files: Vec<Answer<'_>>) -> Vec<Version<'_>> {
+    let mut versions: Vec<Version<'_>> = Vec::new();
+    files.sort_by_key(|it| Reverse(it.form.rank()));
+    for answer in files {
+        let mut is_launcher = false;
+        for version in &mut versions {
+            let is_free = version
+                .files()
+                .all(|it| it.form.rank() > answer.form.rank());
+            if is_free && version.files().any(|it| starts(&answer, it)) {
+                version.launchers.insert(0, answer.clone());
+                is_launcher = true;
+            }
+        }
+        if !is_launcher {
+            let launchers = Vec::new();
+            versions.push(Version { answer, launchers });
+        }
+    }
+    versions
+}
+
+/// Whether `launcher` is `engine` in another role, or a script that names its path.
+fn starts(launcher: &Answer<'_>, engine: &Answer<'_>) -> bool {
+    let script = launcher.text.as_deref().unwrap_or_default();
+    let commands = script.lines().filter(|it| !it.starts_with('#'));
+    let words = commands
+        .flat_map(engines::words)
+        .flat_map(|it| it.split(['/', '.']));
+    let words: BTreeSet<_> = words.collect();
+    let mut path = engine.path.with_file_name(&engine.name).with_extension("");
+    // Go's commands name only the folder.
+    if engine.form.language().is_some_and(|it| it.has_modules) {
+        path.pop();
+    }
+    let is_named = |path: &Path| path.iter().all(|it| words.contains(&*it.to_string_lossy()));
+    let below = path.strip_prefix(launcher.path.with_file_name(""));
+    let is_script = Path::new(&launcher.name)
+        .extension()
+        .is_some_and(|it| it == "sh");
+    launcher.path == engine.path || is_script && below.is_ok_and(is_named)
+}
+
+/// Whether a file was handed in as the answer, and not just kept near the starter.
+fn is_in_place(answer: &Answer<'_>, starters: &[Answer<'_>]) -> bool {
+    let is_above = |it: &Answer<'_>| {
+        let mut above = answer.file.ancestors().skip(2);
+        above.any(|folder| Some(folder) == it.file.parent())
+    };
+    answer.name.starts_with(&format!("{}.", answer.task.name))
+        && !answer
+            .file
+            .to_string_lossy()
+            .to_lowercase()
+            .contains("solution")
+        && !starters.iter().any(is_above)
+}
+
+fn is_same(one: &Answer<'_>, other: &Answer<'_>) -> bool {
+    match (&one.form, &other.form) {
+        (Form::Rust, Form::Rust) => one.text == other.text,
+        // `--run` names several files of one program.
+        (Form::Named(one), Form::Named(other)) if one != other => true,
+        // In another folder, the same file may start other modules.
+        _ => one.text == other.text && one.path.parent() == other.path.parent(),
+    }
+}
+
+/// Fails if the version at this place, counted from 0, is beyond the limit.
+pub(super) fn check_limit(place: usize) -> Result<(), String> {
+    let why =
+        format!("there are more than {MAX_VERSIONS} versions. Remove those that do not count");
+    if place < MAX_VERSIONS {
+        Ok(())
+    } else {
+        Err(why)
+    }
+}
+
+/// Keeps the better score for each task in `best`, which may be empty.
+pub(super) fn improve(best: &mut Vec<TaskScore>, tasks: Vec<TaskScore>) {
+    if best.is_empty() {
+        *best = tasks;
+        return;
+    }
+    for (best, other) in best.iter_mut().zip(tasks) {
+        best.improve(other);
     }
 }
 
@@ -77,7 +188,7 @@ pub(super) fn crowd(files: &[&Path]) -> Option<String> {
     (!common.iter().any(|it| it == FOLDER)).then(|| {
         format!(
             "there are answers in {}. If these are students, move them into the class's folder; if \
-             they are versions, keep one",
+             they are versions, grade with a class list or --single",
             listed(&Vec::from_iter(folders))
         )
     })
@@ -85,115 +196,12 @@ pub(super) fn crowd(files: &[&Path]) -> Option<String> {
 
 /// Whether a folder is named like `my-raft copy` or `stage2`, and so not after a student.
 fn is_impersonal(folder: &str) -> bool {
-    const WORDS: [&str; 11] = [
-        FOLDER, "backup", "copy", "final", "my", "new", "old", "raft", "src", "stage", "try",
+    const WORDS: [&str; 14] = [
+        FOLDER, "backup", "copy", "draft", "final", "my", "new", "old", "raft", "src", "stage",
+        "try", "v", "version",
     ];
     let folder = folder.to_lowercase();
     let mut words = names::words(&folder);
     words.retain(|it| it.len() > 2 || !names::is_number(it));
     !words.is_empty() && words.iter().all(|it| WORDS.contains(it))
-}
-
-fn subject(task: &Task) -> String {
-    if task.is_stage() {
-        "the engine".to_owned()
-    } else {
-        task.id()
-    }
-}
-
-/// The better version has the higher rank. The book's page "Grading" lists these criteria.
-fn rank(answer: &Answer<'_>) -> ([bool; 6], Reverse<usize>) {
-    let name = match &answer.form {
-        Form::Rust => format!("{}.rs", answer.task.name).into(),
-        Form::Source { language, .. } => language.file.into(),
-        Form::Script => engines::SCRIPT.into(),
-        Form::Named(path) => path.file_name().unwrap_or_default().to_owned(),
-    };
-    let merits = [
-        answer.text.is_ok(),
-        answer.is_begun(),
-        answer.form.is_main(),
-        !answer.file.iter().any(|it| {
-            ["backup", "old", "solution", "solutions"]
-                .iter()
-                .any(|name| it.eq_ignore_ascii_case(name))
-        }),
-        answer
-            .file
-            .file_name()
-            .is_some_and(|it| it.eq_ignore_ascii_case(&name)),
-        answer.file.ends_with(Path::new("src").join(&name)),
-    ];
-    (merits, Reverse(answer.file.components().count()))
-}
-
-/// Whether nothing but the alphabet decides between two versions.
-fn is_tied(one: &Answer<'_>, other: &Answer<'_>) -> bool {
-    let letters = |it: &Answer<'_>| {
-        it.file
-            .to_string_lossy()
-            .replace(|it: char| !it.is_alphabetic(), "")
-    };
-    rank(one) == rank(other) && letters(one) != letters(other)
-}
-
-/// Of equal ranks, the highest number in the name wins, because it is probably the latest version.
-fn choose<'a>(
-    task: &'a Task,
-    mut versions: Vec<Answer<'a>>,
-    student: &mut Student<'a>,
-) -> Option<Answer<'a>> {
-    versions.sort_by_cached_key(|it| (rank(it), names::numbered(&it.file.to_string_lossy())));
-    let first = versions.pop()?;
-    let has_script = student.engines().any(|it| matches!(it.form, Form::Script));
-    if let Some(starter) = versions
-        .iter()
-        .find(|it| has_script && first.is_begun() && !it.is_begun())
-    {
-        let (starter, own) = (starter.file.display(), first.file.display());
-        let note = format!(
-            "{} may start the untouched {starter}, and not {own}",
-            engines::SCRIPT
-        );
-        student.rivals.push(Rival::new(task, note));
-    }
-    // Neither an identical copy nor another file of the same program is another version.
-    let is_other = |it: &&Answer<'_>| match (&it.form, &first.form, &it.text, &first.text) {
-        (Form::Named(one), Form::Named(other), ..) if one != other => false,
-        (form, chosen, ..)
-            if !form.is_main()
-                && chosen.is_main()
-                && form.language().map(|it| it.file) == chosen.language().map(|it| it.file) =>
-        {
-            false
-        }
-        (Form::Rust, _, Ok(one), Ok(other)) => it.is_begun() && !code::is_same(one, other),
-        (.., Ok(one), Ok(other)) => it.is_begun() && one != other,
-        _ => true,
-    };
-    let others: Vec<_> = versions
-        .iter()
-        .rev()
-        .filter(is_other)
-        .map(|it| it.file.display().to_string())
-        .collect();
-    if !others.is_empty() {
-        let note = format!(
-            "{} was handed in more than once: {} was graded, not {}",
-            subject(task),
-            first.file.display(),
-            others.join(", ")
-        );
-        student.rivals.push(Rival {
-            is_tied: first.form.is_main()
-                && versions
-                    .iter()
-                    .filter(is_other)
-                    .any(|it| is_tied(it, &first)),
-            ..Rival::new(task, format!("{note}. Keep only the version that counts"))
-        });
-        student.notes.push(note);
-    }
-    Some(first)
 }

@@ -7,7 +7,7 @@ use proc_macro2::{Delimiter, TokenStream, TokenTree};
 use start::{Chapter, Sources};
 use walkdir::{DirEntry, WalkDir};
 
-use crate::code::is_of_word;
+use crate::code::{is_copy, is_of_word};
 use crate::copy::{Files, read_bytes};
 use crate::failure::Failure;
 use crate::text;
@@ -68,6 +68,12 @@ impl Crate {
             .map(|(name, text)| (name.into(), text.into()))
             .collect();
         Ok(Crate { folder, files })
+    }
+
+    /// Whether this has the files in `src` of `original`, with their comments.
+    pub(crate) fn is_copy_of(&self, original: &Self) -> bool {
+        let mut sources = original.files.keys().filter(|it| it.starts_with("src"));
+        sources.all(|name| is_copy(&self.text(name), &original.text(name)))
     }
 
     /// The text of a file, which is empty if the file is missing.

@@ -119,6 +119,25 @@ fn an_answer_is_found_in_every_kind_of_submission() {
 }
 
 #[test]
+fn the_best_of_a_students_own_versions_counts_for_each_task() {
+    let tiny = Tiny::new();
+    let ours = tiny.read("exercises/01-tiny/tasks/double/solution.rs");
+    class(
+        &tiny,
+        &[
+            ("anna/double.rs", &answer("number")),
+            ("anna/double2.rs", &answer("(")),
+            ("anna/old/double.rs", &answer("number + number")),
+            ("anna/triple.rs", &answer("number * 3")),
+            ("ben/double_mine.rs", &answer("number")),
+            ("ben/double.rs", &ours),
+        ],
+    );
+    let says = ["anna 2/2 2/2 -", "ben 1/2", "old/double.rs (2 of 2) counts"];
+    assert_says(&graded(&tiny, "").0, &says);
+}
+
+#[test]
 fn the_columns_stay_aligned_whatever_the_students_are_called() {
     let tiny = Tiny::new();
     // macOS stores an accent as a combining character, and some characters are wide. The numbers

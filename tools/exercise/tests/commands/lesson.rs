@@ -181,7 +181,10 @@ fn each_student_is_graded_on_their_own_crate() {
     for (folder, factor) in [
         ("anna/nested/small", "* 2"),
         ("anna/old", "* 3"),
-        ("ben", "* 3"),
+        ("ben/small", "* 3"),
+        ("ben/finished", "* 2"),
+        ("finn/small", "* 3"),
+        ("finn/again", "* 1 * 2"),
         ("chris", "*"),
         ("dora/chapters/01-tiny", "* 2"),
         ("dora/mine/target/copy", "* 2"),
@@ -199,7 +202,9 @@ fn each_student_is_graded_on_their_own_crate() {
         "chris !",
         "dora -",
         "emil ? not graded",
-        "2 crates",
+        "finn 2/2",
+        "again/src/main.rs (2 of 2) counts",
+        "finished/src/main.rs does not count",
     ];
     expect(&tiny, "grade class 01.program", 1, &rows);
     for file in ["class/scores.json", "class/junit.xml"] {

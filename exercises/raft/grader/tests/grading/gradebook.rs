@@ -58,7 +58,7 @@ fn work_without_a_row_of_its_own_makes_grading_fail() {
 }
 
 #[test]
-fn blackboard_gets_the_latest_attempt_of_the_listed_user() {
+fn blackboard_gets_the_best_attempt_of_the_listed_user() {
     if needs::program("python3").is_none() {
         return;
     }
@@ -69,7 +69,7 @@ fn blackboard_gets_the_latest_attempt_of_the_listed_user() {
     ]);
     let list = "Last Name,First Name,Username,HW_1 [Total Pts: 5 Score] |9\n\
                 Lee,A,lee,\nLee,S,s_lee,@\n";
-    fills(&teacher, list, &["5"], 0, &["the attempt of 2026-12-02"]);
+    fills(&teacher, list, &["5"], 0, &["raft.py (8 of 8) counts"]);
 }
 
 #[test]

@@ -5,6 +5,7 @@
 mod gradebook;
 mod gradescope;
 mod overlooked;
+mod versions;
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -21,6 +22,16 @@ const LIBRARY: &str = include_str!("../../../python/course.py");
 const GO: &str = include_str!("../../../go/solution/raft.go");
 /// An engine that starts and fails every claim at once. It is enough to show that a file was found.
 const QUITS: &str = "read l; echo '{\"protocol\":1}'\n";
+
+/// A correct engine that is not a copy of the book's.
+fn right() -> String {
+    PYTHON.replace("votes", "ballots")
+}
+
+/// An engine that votes twice in a term.
+fn wrong() -> String {
+    right().replace("self.voted_for in (None, sender)", "True")
+}
 
 struct Teacher(TempDir);
 
@@ -195,11 +206,11 @@ fn a_script_or_the_teachers_command_starts_any_other_language() {
     let says = [
         "anna 0/8",
         "ben 0/8",
-        "chris ?",
+        "chris 0/8",
         "dora -",
-        "raft.sh was graded, not old/raft.sh",
+        "raft.sh (0 of 8) counts, not old/raft.sh",
     ];
-    teacher.expect(teacher.command("class", &["--run", "sh raft.sh"]), 1, &says);
+    teacher.expect(teacher.command("class", &["--run", "sh raft.sh"]), 0, &says);
 
     // This command names no file of the project, but one of the teacher's.
     let teacher = Teacher::of(&[

@@ -48,16 +48,10 @@ fn a_candidate_that_was_passed_over_is_never_a_zero() {
             ("HW_anna_attempt_2026-12-01_run.sh", QUITS),
             ("HW_anna_attempt_2026-12-02_raft.pdf", "%PDF"),
         ],
-        &[
-            ("anna/run.sh", QUITS),
-            ("anna/raft.py", STARTER),
-            ("anna/raft_final.py", PYTHON),
-        ],
         &[("anna_1_1001_run.sh", QUITS), ("anna_1_1002_run.sh", QUITS)],
         &[("anna/raft.pdf", "%PDF")],
         &[("anna/raft.py", STARTER), ("anna/answer.txt", PYTHON)],
         &[("anna/report.pdf", ""), ("whose.py", PYTHON)],
-        &[("anna/run.sh", "exit"), ("anna/new/run.sh", QUITS)],
         &[("anna/ben/run.sh", QUITS), ("anna/chris/run.sh", QUITS)],
         &[("HW_anna_attempt_2026-12-01.txt", "See my repository.")],
     ] {
@@ -79,25 +73,6 @@ fn the_results_of_one_student_do_not_outlive_the_next_run() {
         teacher.expect(teacher.command(path, &[]), 0, &[]);
         assert_eq!(fs::exists(teacher.path("results.json")).unwrap(), exists);
     }
-}
-
-#[test]
-fn the_alphabet_does_not_decide_a_mark() {
-    if needs::program("python3").is_none() {
-        return;
-    }
-    let wrong = PYTHON.replace("self.voted_for in (None, sender)", "True");
-    let teacher = Teacher::of(&[
-        ("anna/my-raft/raft-1.py", PYTHON),
-        ("anna/old/raft.py", &wrong),
-        ("ben/my-raft/raft.py", PYTHON),
-        ("ben/spare/raft.py", &wrong),
-    ]);
-    teacher.expect(
-        teacher.command("class", &[]),
-        1,
-        &["anna 8/8", "/8?", "ben: not graded"],
-    );
 }
 
 #[test]

@@ -68,7 +68,7 @@ impl School {
         let all = self.read().unwrap();
         let mut lines = Vec::new();
         for student in all.students {
-            let answers = student.answers.iter();
+            let answers = student.answers();
             let answers = answers.map(|it| format!(" {}={}", it.task.id(), it.file.display()));
             lines.push(format!("{}:{}", student.name, answers.collect::<String>()));
             lines.extend(student.notes);
@@ -203,7 +203,7 @@ fn starters_and_solutions_are_recognized_after_an_editor_has_changed_the_file() 
             let school = School::new(&[]);
             school.write("class/anna/prediction.rs", content);
             let all = school.read().unwrap();
-            let answers = &all.students[0].answers;
+            let answers: Vec<_> = all.students[0].answers().collect();
             assert_eq!(answers.len(), 1, "{form}");
             assert_eq!(
                 (answers[0].task.chapter, answers[0].likeness),
@@ -213,62 +213,6 @@ fn starters_and_solutions_are_recognized_after_an_editor_has_changed_the_file() 
             assert!(all.students[0].notes.is_empty(), "{form}");
         }
     }
-}
-
-#[test]
-fn one_of_several_versions_is_graded_and_the_others_are_named() {
-    let task = |body: &str| answer(1, "ready_loop").replace('2', body);
-    let told = |files: &[(&str, &str)]| {
-        let school = School::new(&[("zoe/ready_loop.rs", &answer(1, "ready_loop"))]);
-        for (name, text) in files {
-            school.write(&format!("class/anna/{name}"), text);
-        }
-        let mut told = school.told();
-        assert_eq!(told.pop().as_deref(), Some("zoe: 01.2=ready_loop.rs"));
-        told
-    };
-    let more = |graded: &str, not: &str| {
-        let note = format!("01.2 was handed in more than once: {graded} was graded, not {not}");
-        vec![format!("anna: 01.2={graded}"), note]
-    };
-    let [one, two, three] = ["1 + 1", "1 + 2", "1 + 3"].map(task);
-    // The task's original file name wins. Failing that, the highest number wins.
-    assert_eq!(
-        told(&[
-            ("ready_loop (1).rs", &two),
-            ("ready_loop.rs", &one),
-            ("ready_loop2.rs", &three)
-        ]),
-        more("ready_loop.rs", "ready_loop2.rs, ready_loop (1).rs")
-    );
-    assert_eq!(
-        told(&[
-            ("try 9/ready_loop.rs", &one),
-            ("try 10/ready_loop.rs", &two)
-        ]),
-        more("try 10/ready_loop.rs", "try 9/ready_loop.rs")
-    );
-    // An answer is preferred to an untouched starter, and a readable file to an unreadable one.
-    let untouched = starter(1, "ready_loop");
-    assert_eq!(
-        told(&[("ready_loop.rs", &untouched), ("ready_loop2.rs", &one)]),
-        ["anna: 01.2=ready_loop2.rs"]
-    );
-    let [graded, unreadable, note] = &told(&[("ready_loop.rs", ""), ("ready_loop2.rs", &one)])[..]
-    else {
-        panic!("expected one student and two notes");
-    };
-    assert_eq!(graded, "anna: 01.2=ready_loop2.rs");
-    assert_eq!(unreadable, "ready_loop.rs cannot be graded: it is empty");
-    assert!(
-        note.ends_with("ready_loop2.rs was graded, not ready_loop.rs"),
-        "{note}"
-    );
-    // An identical copy is not another version.
-    assert_eq!(
-        told(&[("ready_loop.rs", &one), ("ready_loop - Copy.rs", &one)]),
-        ["anna: 01.2=ready_loop.rs"]
-    );
 }
 
 #[test]

@@ -29,7 +29,7 @@ const MAX_LINK_BYTES: usize = 500;
 const MAX_NAMES: usize = 5;
 
 /// A file that answers a task.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct Answer<'a> {
     pub(crate) task: &'a Task,
     /// The file's path below the student's folder. If the student's files are not in a single
@@ -37,6 +37,8 @@ pub(crate) struct Answer<'a> {
     pub(crate) file: PathBuf,
     /// The path by which the file can be opened.
     pub(crate) path: PathBuf,
+    /// The name that it had before a platform or a file manager changed it.
+    pub(crate) name: String,
     pub(crate) form: Form,
     /// The content, or why it cannot be graded.
     pub(crate) text: Result<String, String>,
@@ -173,18 +175,17 @@ impl<'a, 'b> Search<'a, 'b> {
                 .push(format!("not recognized as an answer: {files}"));
         }
         student.notes = self.notes;
+        student.sources = self.sources;
+        student.misfit =
+            (self.misfits.first()).map(|it| format!("not recognized as an answer: {it}"));
         for Known { task, .. } in self.known {
             let its = self.found.extract_if(.., |it| it.task.key() == task.key());
-            versions::keep(task, its.collect(), student);
-            let note =
-                |it| versions::Rival::new(task, format!("not recognized as an answer: {it}"));
-            student.rivals.extend(self.misfits.first().map(note));
+            versions::keep(its.collect(), student);
         }
         student.notes.dedup();
         student.code = self.code;
         student.obstacles = self.obstacles;
         student.unread = self.packed;
-        student.sources = self.sources;
     }
 
     /// Whether this text contains an answer, whatever its file is called.
@@ -270,6 +271,7 @@ impl<'a, 'b> Search<'a, 'b> {
             task,
             file: self.below(path),
             path: path.to_owned(),
+            name: names::plain(name),
             form: Form::Rust,
             text,
             likeness,
@@ -309,6 +311,7 @@ impl<'a, 'b> Search<'a, 'b> {
                 task,
                 file: self.below(path),
                 path: path.to_owned(),
+                name: names::plain(name),
                 form,
                 text: if is_source && text.trim().is_empty() {
                     Err("is empty".to_owned())
