@@ -42,7 +42,8 @@ for teachers:
                                         grades the submissions in DIR: a folder for each
                                         student, a download from Moodle, Canvas or Blackboard,
                                         or one submission; writes scores.csv, scores.json,
-                                        junit.xml and, for one student, Gradescope's results.json
+                                        junit.xml, a page for each student in feedback/ and, for
+                                        one student, Gradescope's results.json
        cargo exercise grade DIR NN.program
                                         grades the students' own crates with those tests
        cargo exercise offline DIR       copies this repository to DIR, with everything that is
@@ -64,9 +65,12 @@ options:
   --limit SECONDS  grade, test: how long a claim may compute or sleep; a chapter's program gets
                    9 times as much, and a whole stage of the course 60 times [10]
   --class-list FILE
-                   grade: the class as Canvas, Moodle or Blackboard exports it; a copy with the
-                   marks is written as upload.csv, or upload.xls for a FILE.xls
+                   grade: the class as Canvas, Moodle or Blackboard exports it; the marks are
+                   written to upload.csv, or to upload.xls for Blackboard's FILE.xls
   --column NAME    grade: the assignment in that file, if it has several
+  --groups FILE    grade: a CSV file with the members of a group in each row; they share a mark
+  --weights LIST   grade: how much each task counts, as in raft.1=2,raft.2=3 [1 for each claim]
+  --show-seeds     grade: the feedback pages name the seeds that were derived from --secret
   --single         grade: DIR is one submission, even if it looks like a class
   --out DIR        grade: where to write the scores [the class's folder; for one submission,
                    the current folder]
@@ -107,8 +111,9 @@ usage: raft-grader new LANGUAGE DIR            writes a starter for python or go
                                                see raft-grader cluster --help
 for teachers:
        raft-grader grade DIR [STAGE...]        grades a class, or one submission; writes
-                                               scores.csv, scores.json, junit.xml and, for
-                                               one student, Gradescope's results.json
+                                               scores.csv, scores.json, junit.xml, a page for
+                                               each student in feedback/ and, for one student,
+                                               Gradescope's results.json
 
 STAGE is raft.1 to raft.6, or raft for all in turn. COMMAND is a shell command that starts the
 engine, such as \"python3 raft.py\" or \"go run .\".
@@ -129,9 +134,12 @@ options of grade:
   --run COMMAND    starts the engines that it fits; Python, Go and a run.sh need none
   --limit SECONDS  a stage may compute or sleep 60 times this long [10]
   --class-list FILE
-                   the class as Canvas, Moodle or Blackboard exports it; a copy with the marks
-                   is written as upload.csv, or upload.xls for a FILE.xls
+                   the class as Canvas, Moodle or Blackboard exports it; the marks are written to
+                   upload.csv, or to upload.xls for Blackboard's FILE.xls
   --column NAME    the assignment in that file, if it has several
+  --groups FILE    a CSV file with the members of a group in each row; they share a mark
+  --weights LIST   how much each task counts, as in raft.1=2,raft.2=3 [1 for each claim]
+  --show-seeds     the feedback pages name the seeds that were derived from --secret
   --single         DIR is one submission, even if it looks like a class
   --out DIR        where to write the scores [the class's folder; for one submission, the
                    current folder]
@@ -173,11 +181,8 @@ struct Options {
     language: Option<&'static Language>,
     is_sure: bool,
     is_diff: bool,
-    is_single: bool,
     limit: Option<Duration>,
-    out: Option<PathBuf>,
-    class_list: Option<PathBuf>,
-    column: Option<String>,
+    grade: GradeOptions,
     root: Option<PathBuf>,
     course: course::Options,
     sample: sample::Options,
@@ -191,15 +196,12 @@ impl Options {
 
     fn for_grading(&self, submissions: PathBuf) -> GradeOptions {
         GradeOptions {
-            out: self.out.clone(),
-            class_list: self.class_list.clone(),
-            column: self.column.clone(),
-            is_single: self.is_single,
             run: self.course.run.clone(),
             limit: self.limit.unwrap_or(GRADING_LIMIT),
             secret: self.course.secret.clone(),
             seeds: self.course.seeds,
             submissions,
+            ..self.grade.clone()
         }
     }
 }
@@ -452,7 +454,7 @@ fn read(tool: Tool, mut parser: lexopt::Parser) -> Result<(Command, Options), le
             }
             Arg::Long("yes") | Arg::Short('y') => options.is_sure = true,
             Arg::Long("diff") => options.is_diff = true,
-            Arg::Long("single") => options.is_single = true,
+            Arg::Long("single") => options.grade.is_single = true,
             Arg::Long("limit") => {
                 let seconds: u64 = parser.value()?.parse()?;
                 if !(1..=3600).contains(&seconds) {
@@ -460,9 +462,12 @@ fn read(tool: Tool, mut parser: lexopt::Parser) -> Result<(Command, Options), le
                 }
                 options.limit = Some(Duration::from_secs(seconds));
             }
-            Arg::Long("class-list") => options.class_list = Some(parser.value()?.into()),
-            Arg::Long("column") => options.column = Some(parser.value()?.string()?),
-            Arg::Long("out") => options.out = Some(parser.value()?.into()),
+            Arg::Long("class-list") => options.grade.class_list = Some(parser.value()?.into()),
+            Arg::Long("column") => options.grade.column = Some(parser.value()?.string()?),
+            Arg::Long("groups") => options.grade.groups = Some(parser.value()?.into()),
+            Arg::Long("weights") => options.grade.weights.add(&parser.value()?.string()?)?,
+            Arg::Long("show-seeds") => options.grade.shows_seeds = true,
+            Arg::Long("out") => options.grade.out = Some(parser.value()?.into()),
             Arg::Long("root") => options.root = Some(parser.value()?.into()),
             Arg::Long("seed") => options.course.seed = Some(parser.value()?.parse()?),
             Arg::Long("scenario") => options.course.scenario = Some(parser.value()?.string()?),
@@ -507,17 +512,16 @@ fn check_options(command: &Command, options: &Options) -> Result<(), lexopt::Err
     if options.is_diff && !is_test {
         return Err("--diff works only with test".into());
     }
-    let is_for_grading = options.limit.is_some() && !is_test
-        || options.out.is_some()
-        || options.is_single
-        || options.class_list.is_some();
+    let is_for_grading =
+        options.limit.is_some() && !is_test || options.grade != GradeOptions::default();
     if is_for_grading && !matches!(command, Command::Grade(..) | Command::GradeCrates(..)) {
         return Err(
-            "--class-list, --out and --single work only with grade, and --limit also with test"
+            "--class-list, --column, --groups, --out, --show-seeds, --single and --weights work \
+             only with grade, and --limit also with test"
                 .into(),
         );
     }
-    if options.column.is_some() && options.class_list.is_none() {
+    if options.grade.column.is_some() && options.grade.class_list.is_none() {
         return Err("--column needs --class-list".into());
     }
     if options.sample != sample::Options::default() && !matches!(command, Command::Verify(_)) {
@@ -673,6 +677,10 @@ mod tests {
             ("test 17", "01 to 16"),
             ("check 01 --diff", "only with test"),
             ("grade class 05 05.program", "without other tasks"),
+            ("check 01 --groups a", "only with grade"),
+            ("grade class --weights 01.1=1,5", "but has `5`"),
+            ("grade class --weights 01.1=NaN", "from 0 to 1000"),
+            ("grade class --weights 01.1=1,01.1=2", "twice"),
             ("--fast", "--fast"),
         ] {
             let error = parsed(line).unwrap_err();

@@ -37,6 +37,7 @@
 //! | `course` | compiles, checks and verifies engines of the course "Write Raft yourself" |
 //! | `lesson` | runs a chapter's tests on the reader's own crate |
 //! | `grade` | grades the answers of a class |
+//! | `feedback` | writes the page that a student gets back |
 //! | `offline` | makes a copy of the repository for a class without a network |
 //! | `verify` | tests the tasks themselves, as CI does |
 //! | `edit` | turns a solution into a wrong answer |
@@ -65,6 +66,7 @@ mod code;
 mod compile;
 mod course;
 mod edit;
+mod feedback;
 mod grade;
 mod lesson;
 mod offline;

@@ -16,6 +16,7 @@ use crate::Stage;
 use crate::case::{Case, Presentation};
 use crate::files;
 use crate::random::mix;
+use crate::report;
 use crate::scenarios::SCENARIOS;
 use crate::worker::{self, Finding, Job, NEWLINE, Outcome};
 
@@ -33,7 +34,7 @@ enum Format {
     Trace,
     /// A line for each check of the stage as soon as it ends, even after a failure. Tabs separate
     /// its name, its claim, `pass`, `fail` or `unjudged`, its seconds, the likely mistake and the
-    /// explanation.
+    /// explanation. That of a single case also has the logs, and ends with the shortest run's trace.
     Scores,
     /// The lines of `Scores` for an engine that passes. Nothing is run.
     List,
@@ -140,8 +141,8 @@ fn parse(mut parser: lexopt::Parser) -> Result<Options, lexopt::Error> {
             _ => return Err(arg.unexpected()),
         }
     }
-    // Scores show no run, and shrinking each failure would take a slow language past its time limit.
-    if options.format == Format::Scores && options.job.program.is_some() {
+    // Shrinking each failure would take a slow language past the stage's time limit.
+    if options.format == Format::Scores && options.job.program.is_some() && options.only.is_none() {
         options.job.presentation = Presentation::Unshrunk;
     }
     Ok(options)
@@ -336,8 +337,8 @@ fn overview(checks: &[Check], passed: usize, options: &Options) -> String {
         })
 }
 
-fn explanation(case: Case, finding: &Finding, options: &Options) -> String {
-    let mut text = format!("\n{}{}", finding.summary, finding.picture);
+fn printed(finding: &Finding) -> String {
+    let mut text = String::new();
     if !finding.printed.is_empty() {
         text += "\nThe last lines that your code printed (io.note puts a line into the diagram):\n";
         let earlier = finding.printed.len().saturating_sub(PRINTED_LINES);
@@ -345,6 +346,12 @@ fn explanation(case: Case, finding: &Finding, options: &Options) -> String {
             let _ = writeln!(text, "  {}", line.text);
         }
     }
+    text
+}
+
+fn explanation(case: Case, finding: &Finding, options: &Options) -> String {
+    let mut text = format!("\n{}{}", finding.summary, finding.picture);
+    text += &printed(finding);
     if finding.trace.is_empty() {
         return text;
     }
@@ -363,15 +370,24 @@ fn explanation(case: Case, finding: &Finding, options: &Options) -> String {
 fn score(check: &Check, outcome: &Outcome, took: Duration, options: &Options) -> String {
     let (result, mistake, why) = match outcome {
         Outcome::Passed => ("pass", "", String::new()),
-        Outcome::Found(it) => (
-            "fail",
-            it.mistake.as_str(),
-            format!(
-                "{}Replay: {}",
-                it.summary,
-                options.replay(check.cases[it.place])
-            ),
-        ),
+        Outcome::Found(it) => {
+            let replay = options.replay(check.cases[it.place]);
+            let why = if options.only.is_some() {
+                let logs = it
+                    .picture
+                    .rfind(report::LOGS)
+                    .map_or("", |at| &it.picture[at..]);
+                format!(
+                    "{}{logs}{}Replay: {replay}\n{}",
+                    it.summary,
+                    printed(it),
+                    it.trace
+                )
+            } else {
+                format!("{}Replay: {replay}", it.summary)
+            };
+            ("fail", it.mistake.as_str(), why)
+        }
         Outcome::Unjudged(why) => ("unjudged", "", why.clone()),
     };
     let (seconds, why) = (took.as_secs_f64(), why.replace('\n', NEWLINE));

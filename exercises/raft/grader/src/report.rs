@@ -15,6 +15,8 @@ use crate::story::{Detail, Steps, printable};
 
 /// The width of the text, in columns.
 const WIDTH: usize = 80;
+/// How the table of the logs begins.
+pub(crate) const LOGS: &str = "\nThe term of each entry that the nodes have";
 /// The table of the logs shows at most this many indexes.
 const MAX_INDEXES: u64 = 14;
 
@@ -248,7 +250,7 @@ fn logs(judge: &Judge) -> String {
         Evidence::Messages => "sent or acknowledged",
         Evidence::Writes => "saved",
     };
-    let mut text = format!("\nThe term of each entry that the nodes have {verbs}:\n  index");
+    let mut text = format!("{LOGS} {verbs}:\n  index");
     for index in indexes.clone() {
         let _ = write!(text, "{index:4}");
     }

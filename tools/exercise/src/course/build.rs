@@ -80,6 +80,17 @@ pub(crate) struct Trial<'a> {
     pub(crate) seeds: Option<u64>,
     pub(crate) secret: &'a str,
     pub(crate) limit: Duration,
+    /// The option that chooses a single run, such as `--seed=7`. Its explanation is that of the
+    /// shortest run, and ends with its trace.
+    pub(crate) only: Option<&'a str>,
+}
+
+impl Trial<'_> {
+    pub(super) fn arguments(&self) -> Vec<String> {
+        let mut arguments = with_seeds("--scores", self.seeds);
+        arguments.extend(self.only.map(str::to_owned));
+        arguments
+    }
 }
 
 /// The checks of a stage that have ended, in any order.
@@ -283,7 +294,7 @@ impl Engine {
 
     /// Runs all checks of a stage.
     pub(crate) fn scores(&self, stage: &Task, trial: &Trial<'_>) -> Result<Scored, Failure> {
-        let arguments = with_seeds("--scores", trial.seeds);
+        let arguments = trial.arguments();
         let timed = self.run(
             &self.folder,
             stage,

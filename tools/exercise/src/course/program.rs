@@ -144,7 +144,7 @@ impl Program {
         stage: &Task,
         trial: &Trial<'_>,
     ) -> Result<Scored, Failure> {
-        let arguments = with_seeds("--scores", trial.seeds);
+        let arguments = trial.arguments();
         let timed = self.judge(folder, stage, &arguments, trial.secret, Some(trial.limit))?;
         Ok(build::parse_scores(timed))
     }

@@ -211,6 +211,7 @@ impl Verifier<'_> {
         self.expect_pass(stage, "the second engine", second)?;
         let trial = super::Trial {
             seeds: None,
+            only: None,
             secret: "",
             limit: LIMIT,
         };

@@ -84,10 +84,14 @@ pub(super) fn note(students: &mut [Student<'_>], is_compared: impl Fn(&Answer<'_
     }
     for ((what, _), owners) in owners.iter().filter(|it| it.1.len() > 1) {
         for owner in owners {
-            let others = owners.iter().filter(|it| *it != owner);
+            let others = owners
+                .iter()
+                .filter(|it| *it != owner && !students[**it].works_with(&students[*owner]));
             let others: Vec<_> = others.map(|it| students[*it].name.clone()).collect();
             let note = format!("{what} is identical to that of {}", listed(&others));
-            students[*owner].notes.push(note);
+            students[*owner]
+                .notes
+                .extend((!others.is_empty()).then_some(note));
         }
     }
 }

@@ -27,6 +27,7 @@ pub(crate) fn grade(
     chapter: Chapter,
     options: &GradeOptions,
 ) -> Result<bool, Failure> {
+    options.weights.check([format!("{chapter}.program")])?;
     let is_single = options.is_single || options.submissions.join(MAIN).exists();
     let mut all = students::find(options, is_single)?;
     // A hidden folder without a crate belongs to an editor or the like.
@@ -110,11 +111,11 @@ impl Class<'_> {
         let mut crates = find(student, self.chapter);
         let has_usual = crates.iter().any(|it| it.has_usual_name);
         let alike = crates.iter().filter(|it| it.has_usual_name == has_usual);
-        let crowd = versions::crowd(&Vec::from_iter(alike.map(|it| &*it.main)));
+        let crowd = versions::crowd(&alike.map(|it| &*it.main).collect::<Vec<_>>());
         if let Some(crowd) = crowd.filter(|_| !student.is_one_person) {
             best.leave_open(&crowd);
             crates.clear();
-        } else if crates.is_empty() {
+        } else if crates.is_empty() && !student.entries.is_empty() {
             notes.push(format!("found no {MAIN}"));
         }
         // Students type the book's program, so the same code is suspect only beside their own.

@@ -14,6 +14,13 @@ pub(super) fn csv(scores: &Scores) -> String {
         header.extend(["score", "status"].map(|it| text(&format!("{it} {}", task.task))));
     }
     header.extend(["notes", "submission"].map(text));
+    if scores
+        .students
+        .iter()
+        .any(|it| it.weighted_percent.is_some())
+    {
+        header.push(text("weighted percent"));
+    }
     let stopped =
         (!scores.is_complete).then(|| vec![text("Grading was stopped before the next student")]);
     let students = scores.students.iter().map(row);
@@ -25,23 +32,24 @@ pub(super) fn csv(scores: &Scores) -> String {
 }
 
 fn row(score: &Score) -> Vec<String> {
-    let mark = |number: usize, open: usize| match open {
+    let mark = |number: &dyn ToString, open: usize| match open {
         0 => number.to_string(),
         _ => OPEN.to_owned(),
     };
     let mut row = vec![
         text(&score.name),
         text(&score.id),
-        mark(score.held, score.not_graded),
+        mark(&score.held, score.not_graded),
         score.claims.to_string(),
-        mark(score.percent, score.not_graded),
+        mark(&score.percent, score.not_graded),
         text(&status(&score.tasks)),
     ];
     for task in &score.tasks {
-        row.push(mark(task.held, task.not_graded()));
+        row.push(mark(&task.held, task.not_graded()));
         row.push(text(&status(std::slice::from_ref(task))));
     }
     row.extend([text(&score.remarks().join(" | ")), text(&score.student)]);
+    row.extend(score.weighted_percent.map(|it| mark(&it, score.not_graded)));
     row
 }
 

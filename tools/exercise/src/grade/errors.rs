@@ -112,15 +112,17 @@ const NO_PACKAGE: [&[&str]; 9] = [
 
 /// The note on a package that the engine lacks, unless that is one of its `own` files or ours.
 pub(super) fn missing_package(errors: &str, own: &[PathBuf]) -> Option<String> {
-    let signs = NO_PACKAGE.concat();
-    let line = errors
+    // The grader wraps its paragraphs, and indents their further lines.
+    let (signs, errors) = (NO_PACKAGE.concat(), errors.replace("\n          ", " "));
+    let (line, rest) = errors
         .lines()
-        .find(|line| signs.iter().any(|it| line.contains(it)))?;
+        .find_map(|line| Some((line, signs.iter().find_map(|it| line.split_once(it))?.1)))?;
     let is_own = |name: &str| {
         let stem = Path::new(name).file_stem();
         name == "course" || name.starts_with('.') || own.iter().any(|it| it.file_stem() == stem)
     };
-    let is_students_mistake = line.rsplit('\'').nth(1).is_some_and(is_own);
+    let rest = rest.split_once("' from ").map_or(rest, |it| it.1);
+    let is_students_mistake = rest.split('\'').nth(1).is_some_and(is_own);
     (!is_students_mistake).then(|| {
         format!(
             "this machine lacks a package, or a file was not handed in: {}",

@@ -14,7 +14,7 @@ pub(super) fn results(score: &Score, options: &GradeOptions) -> String {
     let is_secret = options.secret.is_some();
     let tests = score.tasks.iter().flat_map(|task| {
         task.claims.iter().map(move |claim| {
-            let mut test = test(task, claim);
+            let mut test = test(task, claim, options.weights.of_claim(task));
             if is_secret && claim.test.starts_with("seeds-") {
                 test["visibility"] = "after_published".into();
             }
@@ -39,7 +39,7 @@ pub(super) fn results(score: &Score, options: &GradeOptions) -> String {
     };
     let output = [vec![summary], remarks].concat().join("\n");
     let results = json!({
-        "score": score.held,
+        "score": points(options.weights.earned(&score.tasks)),
         "output": output,
         // The default would render HTML from the student's file names.
         "output_format": "text",
@@ -49,7 +49,7 @@ pub(super) fn results(score: &Score, options: &GradeOptions) -> String {
     format!("{results:#}\n")
 }
 
-fn test(task: &TaskScore, claim: &ClaimScore) -> Value {
+fn test(task: &TaskScore, claim: &ClaimScore, worth: f64) -> Value {
     let name = format!("{} {}", task.task, claim.claim);
     let why = claim.why.as_deref().or(task.why.as_deref());
     if !claim.is_graded {
@@ -62,9 +62,15 @@ fn test(task: &TaskScore, claim: &ClaimScore) -> Value {
     }
     json!({
         "name": name,
-        "score": u8::from(claim.holds),
-        "max_score": 1,
+        "score": points(if claim.holds { worth } else { 0.0 }),
+        "max_score": points(worth),
         "status": if claim.holds { "passed" } else { "failed" },
         "output": if claim.holds { "" } else { why.unwrap_or(task.state.words()) },
     })
+}
+
+/// Rounds to thousandths. A whole number has no decimal point.
+fn points(number: f64) -> Value {
+    let rounded = (number * 1000.0).round() / 1000.0;
+    rounded.to_string().parse().unwrap_or_default()
 }

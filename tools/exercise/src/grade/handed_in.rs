@@ -8,6 +8,7 @@ use catalogue::FOLDER;
 
 use super::class_list::ClassList;
 use super::known::Known;
+use super::names::Sender;
 use super::search::{Answer, Place, Search};
 use super::versions::Version;
 use super::{GradeOptions, copies, engines, names, results, students};
@@ -26,6 +27,12 @@ pub(crate) struct Student<'a> {
     pub(super) row: Option<usize>,
     /// Whether the platform, the class list or the teacher says that this is not a group of students.
     pub(super) is_one_person: bool,
+    /// Whether the class list says that the files are only a draft.
+    pub(super) is_draft: bool,
+    /// A number that the members of a group share.
+    pub(super) group: Option<usize>,
+    /// The start of the name of the student's feedback page, which tells a platform whose it is.
+    pub(super) address: String,
     /// The latest attempt in Blackboard, even if it has no file.
     pub(super) last_attempt: String,
     /// The files and folders, under the names that the student gave them.
@@ -49,6 +56,22 @@ pub(crate) struct Student<'a> {
 }
 
 impl<'a> Student<'a> {
+    /// A student without files, who is called `name` unless a platform has named them.
+    pub(super) fn new(name: &str, sender: Option<Sender<'_>>, row: Option<usize>) -> Self {
+        Student {
+            id: sender.map_or(name, |it| it.key).to_owned(),
+            name: sender.map_or(name, |it| it.name).to_owned(),
+            platform_id: sender.map_or(name, |it| it.id).to_owned(),
+            address: sender.map_or_else(|| name.to_owned(), |it| it.address(name)),
+            row,
+            ..Student::default()
+        }
+    }
+
+    pub(super) fn works_with(&self, other: &Self) -> bool {
+        self.group.is_some() && self.group == other.group
+    }
+
     /// The attempt that a file belongs to.
     pub(super) fn attempt_of(&self, path: &Path) -> &str {
         let entry = self.entries.iter().find(|it| path.starts_with(&it.path));
@@ -60,7 +83,7 @@ impl<'a> Student<'a> {
     pub(super) fn doubt_last_attempt(&mut self) {
         let last = &self.last_attempt;
         let has_files = self.entries.iter().any(|it| it.attempt == *last);
-        if !has_files || !last.is_empty() && !self.obstacles.is_empty() {
+        if !last.is_empty() && (!has_files || !self.obstacles.is_empty()) {
             self.unread.get_or_insert(format!(
                 "found no answer in the attempt of {last}. Look at its files and its receipt"
             ));

@@ -1,27 +1,12 @@
 //! Grades the answers of a class: `cargo exercise grade`.
 //!
-//! | module | purpose |
+//! | step | modules |
 //! |---|---|
-//! | `handed_in` | reads a folder of submissions |
-//! | `students` | sorts its entries by student |
-//! | `class_list` | reads a learning platform's class list, and fills in the marks |
-//! | `search` | finds the answers in one student's submission |
-//! | `versions` | lists the versions of an answer, of which the best counts |
-//! | `copies` | notices identical code |
-//! | `known` | recognizes which task a file answers |
-//! | `engines` | recognizes the files of an engine in another language |
-//! | `names` | parses file names altered by learning platforms, browsers and editors |
-//! | `build` | compiles the answers so that errors in one do not affect the others |
-//! | `witness` | tests a claim, and prevents the answer from faking the result |
-//! | `stages` | grades the engines of the course, stage by stage |
-//! | `programs` | starts and grades an engine in another language |
-//! | `project` | copies such an engine, and repairs its packaging |
-//! | `errors` | picks the line to quote from a program's errors |
-//! | `crates` | grades the programs that students wrote while following a chapter |
-//! | `scores` | collects the results, in the format of `scores.json` |
-//! | `results` | grades the students in turn, and writes the output files |
-//! | `csv`, `junit`, `gradescope` | write the results for other programs |
-//! | `table` | prints the results for the teacher |
+//! | sort the files by student | `handed_in`, `students`, `names`, `class_list`, `groups` |
+//! | find the answers | `search`, `known`, `engines`, `versions`, `copies` |
+//! | test the chapters' tasks and programs | `build`, `witness`, `crates` |
+//! | test the course's engines | `stages`, `programs`, `project`, `errors` |
+//! | report | `results`, `scores`, `weights`, `table`, `csv`, `junit`, `gradescope` |
 //!
 //! The book's own solutions are graded first. All claims must hold for them. Otherwise something is
 //! wrong with the machine, and nobody gets a score.
@@ -37,6 +22,7 @@ mod csv;
 mod engines;
 mod errors;
 mod gradescope;
+mod groups;
 mod handed_in;
 mod junit;
 mod known;
@@ -44,12 +30,13 @@ mod names;
 mod programs;
 mod project;
 mod results;
-mod scores;
+pub(crate) mod scores;
 mod search;
 mod stages;
 mod students;
 mod table;
 mod versions;
+mod weights;
 pub(crate) mod witness;
 
 use std::collections::BTreeSet;
@@ -65,6 +52,7 @@ use results::{Interim, grade_class};
 use scores::{Score, State, TaskScore};
 use search::Answer;
 use stages::Stages;
+pub(crate) use weights::Weights;
 use witness::Trial;
 
 use crate::bench::Bench;
@@ -77,7 +65,7 @@ use crate::failure::Failure;
 const COMPILING: Duration = Duration::from_secs(120);
 
 /// What to grade, and how.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct GradeOptions {
     /// The folder with the submissions, or a single submission.
     pub(crate) submissions: PathBuf,
@@ -89,6 +77,11 @@ pub(crate) struct GradeOptions {
     pub(crate) class_list: Option<PathBuf>,
     /// The assignment in that list.
     pub(crate) column: Option<String>,
+    /// The file that says who works together.
+    pub(crate) groups: Option<PathBuf>,
+    pub(crate) weights: Weights,
+    /// Whether the feedback pages name secret seeds.
+    pub(crate) shows_seeds: bool,
     /// The time limit for a task.
     pub(crate) limit: Duration,
     /// The text from which the course's seeds are derived, in place of the public ones.
@@ -100,9 +93,21 @@ pub(crate) struct GradeOptions {
 }
 
 impl GradeOptions {
-    fn trial(&self) -> course::Trial<'_> {
+    /// Whether this is the class list or the file of groups.
+    fn is_input(&self, path: &Path) -> bool {
+        let mut inputs = self
+            .class_list
+            .iter()
+            .chain(&self.groups)
+            .flat_map(|it| it.canonicalize());
+        path.canonicalize()
+            .is_ok_and(|path| inputs.any(|it| it == path))
+    }
+
+    pub(crate) fn trial(&self) -> course::Trial<'_> {
         course::Trial {
             seeds: self.seeds,
+            only: None,
             secret: self.secret.as_deref().unwrap_or_default(),
             limit: self.limit * stages::LIMIT_FACTOR,
         }
@@ -156,6 +161,9 @@ pub(crate) fn grade(
         it.is_asked && (!tasks.is_empty() || is_set && chapters.contains(&it.task.chapter))
     };
     let asked: Vec<_> = known.iter().filter(is_asked).map(|it| it.task).collect();
+    options
+        .weights
+        .check(asked.iter().chain(&stages).map(|it| it.id()))?;
     // If one task of a chapter is graded, keep the whole chapter, because all tasks of a chapter
     // are compiled together.
     known.retain(|it| asked.iter().any(|task| task.chapter == it.task.chapter));
@@ -196,13 +204,14 @@ pub(crate) fn grade_engines(
     stages: &[&Task],
     options: &GradeOptions,
 ) -> Result<bool, Failure> {
+    options.weights.check(stages.iter().map(|it| it.id()))?;
     let known: Vec<_> = course.first().map(Known::built_in).into_iter().collect();
     let all = read(None, &known, true, options)?;
     let stages = Stages::prepare(None, stages, &all.students, options)?;
     grade_class(
         &all,
         options,
-        |_| 1,
+        |student| student.engines().map(|_| 1).sum(),
         |student, interim| {
             let graded = stages.grade(student, interim)?;
             Ok(Score::new(student, graded.tasks, graded.notes))

@@ -17,6 +17,9 @@ use std::path::Path;
 
 use super::engines;
 
+/// What follows a participant's or a group's number in Moodle.
+pub(crate) const MOODLE: &str = "_assignsubmission_file";
+
 /// Extensions of archives.
 const ARCHIVES: [&str; 15] = [
     "7z", "bz2", "gz", "lz", "lzma", "rar", "tar", "tbz2", "tgz", "txz", "xz", "z", "zip", "zipx",
@@ -165,6 +168,17 @@ pub(crate) struct Sender<'a> {
 }
 
 impl Sender<'_> {
+    /// How the name of a file must begin for the platform to hand it back to the sender of `whole`.
+    pub(crate) fn address(self, whole: &str) -> String {
+        match self.platform {
+            Platform::Moodle => format!("{}_{}{MOODLE}", self.name.replace('_', " "), self.id),
+            Platform::Canvas => whole[..whole.len() - self.file.len()]
+                .trim_end_matches('_')
+                .into(),
+            Platform::Blackboard => self.id.to_owned(),
+        }
+    }
+
     /// The sender in Blackboard, if the user name begins at this byte of the key.
     pub(crate) fn after(self, start: usize) -> Self {
         let id = &self.key[start..];
@@ -206,21 +220,24 @@ fn moodle(whole: &str) -> Option<Sender<'_>> {
     })
 }
 
+/// The word `attempt` may be translated. Then only the full time after it tells the platform.
 fn blackboard(whole: &str) -> Option<Sender<'_>> {
-    let (key, rest) = whole.split_once("_attempt_")?;
-    let name = key.rsplit('_').next()?;
-    let (attempt, file) = rest
-        .split_once('_')
-        .unwrap_or((rest.trim_end_matches(".txt"), ""));
-    // A student's own `raft_attempt_2.py` has no date.
-    let (year, _) = attempt.split_once('-')?;
-    (is_number(year) && year.len() == 4).then_some(Sender {
-        platform: Platform::Blackboard,
-        key,
-        name,
-        id: name,
-        file,
-        attempt,
+    whole.match_indices('_').find_map(|(at, _)| {
+        let ((key, word), rest) = (whole[..at].rsplit_once('_')?, &whole[at + 1..]);
+        let (attempt, file) = rest
+            .split_once('_')
+            .unwrap_or((rest.trim_end_matches(".txt"), ""));
+        let shape = attempt.replace(|it: char| it.is_ascii_digit(), "0");
+        let is_translated = shape == "0000-00-00-00-00-00" && rest != attempt && key.contains('_');
+        let name = key.rsplit('_').next()?;
+        (is_translated || word == "attempt" && shape.starts_with("0000-")).then_some(Sender {
+            platform: Platform::Blackboard,
+            key,
+            name,
+            id: name,
+            file,
+            attempt,
+        })
     })
 }
 
@@ -297,74 +314,29 @@ mod tests {
 
     #[test]
     fn learning_platforms_name_the_student_in_file_names() {
-        for (whole, key, name, file) in [
-            (
-                "Anna Berg_123_assignsubmission_file_",
-                "Anna Berg_123",
-                "Anna Berg",
-                "",
-            ),
-            (
-                "Anna Berg_123_assignsubmission_onlinetext",
-                "Anna Berg_123",
-                "Anna Berg",
-                "",
-            ),
-            (
-                "Anna Berg_123_assignsubmission_file_ready_loop.rs",
-                "Anna Berg_123",
-                "Anna Berg",
-                "ready_loop.rs",
-            ),
-            (
-                "Default group_assignsubmission_file_judge.rs",
-                "Default group",
-                "Default group",
-                "judge.rs",
-            ),
-            (
-                "berganna_1234_5678_ready_loop-1.rs",
-                "berganna_1234",
-                "berganna",
-                "ready_loop-1.rs",
-            ),
-            (
-                "berganna_LATE_1234_5678_all.zip",
-                "berganna_LATE_1234",
-                "berganna",
-                "all.zip",
-            ),
-            ("li_1002_52_20260002.zip", "li_1002", "li", "20260002.zip"),
-            ("li_1002_52_01_02_a.rs", "li_1002", "li", "01_02_a.rs"),
-            (
-                "li_1002_52_my_attempt_2.py",
-                "li_1002",
-                "li",
-                "my_attempt_2.py",
-            ),
-            ("anon_x7Yz2_5678_judge.rs", "anon_x7Yz2", "anon", "judge.rs"),
-            (
-                "berganna_LATE_1234_text.html",
-                "berganna_LATE_1234",
-                "berganna",
-                "text.html",
-            ),
-            (
-                "Homework 1_aberg_attempt_2026-12-01-09-30-00_judge.rs",
-                "Homework 1_aberg",
-                "aberg",
-                "judge.rs",
-            ),
-            (
-                "Homework 1_aberg_attempt_2026-12-01-09-30-00.txt",
-                "Homework 1_aberg",
-                "aberg",
-                "",
-            ),
+        // A `|` follows the key, and another precedes the original name.
+        for (marked, name) in [
+            ("Bo Li_123|_assignsubmission_file_|", "Bo Li"),
+            ("Bo Li_123|_assignsubmission_onlinetext|", "Bo Li"),
+            ("Bo Li_123|_assignsubmission_file_|ready_loop.rs", "Bo Li"),
+            ("No group|_assignsubmission_file_|judge.rs", "No group"),
+            ("li_1234|_5678_|ready_loop-1.rs", "li"),
+            ("li_LATE_1234|_5678_|all.zip", "li"),
+            ("li_1002|_52_|20260002.zip", "li"),
+            ("li_1002|_52_|01_02_a.rs", "li"),
+            ("li_1002|_52_|my_attempt_2.py", "li"),
+            ("li_1002|_52_|raft_2026-12-01-09-30-00", "li"),
+            ("anon_x7Yz2|_5678_|judge.rs", "anon"),
+            ("li_LATE_1234|_|text.html", "li"),
+            ("HW 1_li|_attempt_2026-12-01-09-30-00_|judge.rs", "li"),
+            ("HW 1_li|_attempt_2026-12-01-09-30-00.txt|", "li"),
+            ("HW 1_li|_poging_2026-12-01-09-30-00_|judge.rs", "li"),
+            ("HW_1_1002|_尝试_2026-12-01-09-30-00.txt|", "1002"),
         ] {
-            let id = key.rsplit('_').next().unwrap();
-            let found = sender(whole).map(|it| (it.key, it.name, it.id, it.file));
-            assert_eq!(found, Some((key, name, id, file)), "{whole}");
+            let parts: Vec<_> = marked.split('|').collect();
+            let (whole, id) = (parts.concat(), parts[0].rsplit('_').next().unwrap());
+            let found = sender(&whole).map(|it| (it.key, it.name, it.id, it.file));
+            assert_eq!(found, Some((parts[0], name, id, parts[2])), "{whole}");
         }
         for whole in [
             "anna",

@@ -4,6 +4,7 @@
 //! the usual command of its language. The first that greets the grader is graded.
 
 use std::path::{self, Path, PathBuf};
+use std::rc::Rc;
 
 use catalogue::Task;
 
@@ -14,7 +15,7 @@ use super::results::Interim;
 use super::scores::{State, TaskScore};
 use super::search::{Answer, listed};
 use super::{GradeOptions, copies, errors, stages};
-use crate::course::{Language, Program, quoted};
+use crate::course::{Language, Program, Trial, quoted};
 use crate::failure::Failure;
 use crate::progress;
 
@@ -172,7 +173,7 @@ impl Programs<'_> {
                     .try_start(&way.folder)?,
             };
             let Some(errors) = errors else {
-                return self.score(way, ways, student).map(Some);
+                return self.score(project, way, ways, student).map(Some);
             };
             // Tracebacks name files in the copy.
             let inside = format!("{}{}", way.folder.display(), path::MAIN_SEPARATOR);
@@ -252,6 +253,7 @@ impl Programs<'_> {
 
     fn score(
         &self,
+        project: &Project<'_>,
         way: &Way<'_>,
         ways: &[Way<'_>],
         student: &Student<'_>,
@@ -265,8 +267,14 @@ impl Programs<'_> {
             .answer;
         let copied =
             answer.and_then(|it| copies::stage_of(it.form.language()?, it.text.as_ref().ok()?));
-        let run = |stage: &Task| program.scores(&way.folder, stage, &self.options.trial());
-        let mut tasks = stages::score_each(self.stages, answer, copied, run, self.interim)?;
+        let (copy, folder) = (Rc::clone(&project.folder), way.folder.clone());
+        let run = move |stage: &Task, trial: &Trial<'_>| {
+            // The copy is deleted with its last owner.
+            let _ = &copy;
+            program.scores(&folder, stage, trial)
+        };
+        let mut tasks =
+            stages::score_each(self.stages, answer, copied, run, self.options, self.interim)?;
         // An engine may import a package only when it first needs it.
         for task in &mut tasks {
             task.doubt_failures(|why| errors::missing_package(why, &student.code));

@@ -5,6 +5,7 @@
 
 use std::fs;
 use std::path::{Path, PathBuf};
+use std::rc::Rc;
 
 use tempfile::TempDir;
 use walkdir::{DirEntry, WalkDir};
@@ -30,7 +31,7 @@ pub(super) enum Library {
 }
 
 pub(super) struct Project<'a> {
-    folder: TempDir,
+    pub(super) folder: Rc<TempDir>,
     entries: &'a [Entry],
     /// Whether the student has a library that differs from the grader's.
     pub(super) has_other_library: bool,
@@ -40,9 +41,11 @@ impl<'a> Project<'a> {
     /// Cargo's output is copied only if `command` mentions it.
     pub(super) fn copy(entries: &'a [Entry], command: &str) -> Result<Self, Failure> {
         let project = Project {
-            folder: TempDir::with_prefix("raft-grader-").map_err(|error| {
-                Failure::Failed(format!("cannot make a temporary folder: {error}"))
-            })?,
+            folder: TempDir::with_prefix("raft-grader-")
+                .map(Rc::new)
+                .map_err(|error| {
+                    Failure::Failed(format!("cannot make a temporary folder: {error}"))
+                })?,
             entries,
             has_other_library: false,
         };

@@ -10,10 +10,10 @@ use std::time::{Duration, Instant, SystemTime};
 use super::class_list::{COPIES, Mark};
 use super::handed_in::{Student, Submissions};
 use super::scores::{Score, Scores, State, TaskScore};
-use super::{GradeOptions, csv, gradescope, junit, table};
+use super::{GradeOptions, csv, gradescope, groups, junit, names, table};
 use crate::failure::Failure;
 use crate::words::indented;
-use crate::{progress, say};
+use crate::{feedback, progress, say};
 
 /// The files that grading always writes.
 const FILES: [&str; 3] = ["scores.csv", "scores.json", "junit.xml"];
@@ -25,7 +25,7 @@ pub(super) type Interim<'a> = &'a dyn Fn(Vec<TaskScore>) -> Result<(), Failure>;
 
 /// Whether grading writes a file with this name.
 pub(super) fn is_own(name: &str) -> bool {
-    name == RESULTS || FILES.contains(&name) || COPIES.contains(&name)
+    name == RESULTS || feedback::is_own(name) || FILES.contains(&name) || COPIES.contains(&name)
 }
 
 /// Fails early if the results could not be used. Removes a `results.json` of an earlier run, which
@@ -39,7 +39,7 @@ pub(super) fn prepare(all: &mut Submissions<'_>, options: &GradeOptions) -> Resu
         return Ok(());
     };
     let copy = folder(all, options).join(list.name_of_copy());
-    if list.is_at(&copy) {
+    if options.is_input(&copy) {
         return Err(Failure::Failed(format!(
             "grading would overwrite the class list {}. Rename it",
             copy.display()
@@ -51,7 +51,7 @@ pub(super) fn prepare(all: &mut Submissions<'_>, options: &GradeOptions) -> Resu
         return Err(Failure::Failed(format!(
             "no submission, such as {}, belongs to a row of the class list. Are both from the same \
              assignment? Name your own folders after the students' logins. \
-             Groups, and Canvas's anonymous grading, are not supported",
+             The work of groups needs --groups. Canvas's anonymous grading is not supported",
             table::shown(&first.id)
         )));
     }
@@ -64,8 +64,16 @@ pub(super) fn prepare(all: &mut Submissions<'_>, options: &GradeOptions) -> Resu
                 > 1
         };
         let what = match student.row {
+            None if all
+                .students
+                .iter()
+                .any(|it| it.works_with(student) && it.row.is_some()) =>
+            {
+                continue;
+            }
             None => {
-                "matches no row of the class list, or several, so its mark is only in scores.csv"
+                "matches no row of the class list, or several, so its mark is only in scores.csv. \
+                 If it is the work of a group, use --groups"
             }
             Some(_) if is_shared() => "shares its row with another submission. Keep only one",
             Some(row) if list.has_altered(row, &student.platform_id) => {
@@ -119,41 +127,48 @@ pub(super) fn grade_class<'a>(
     }
     let began = Instant::now();
     let mut written = Vec::new();
-    for (number, student) in (1..).zip(students) {
-        // There may be several versions.
-        let best = Cell::new(0);
-        let score = grade_one(student, &|tasks| {
-            let score = Score::new(student, tasks, Vec::new());
-            if students.len() > 1 || score.held < best.get() {
-                return Ok(());
-            }
-            best.set(score.held);
-            progress::write(&out.join(RESULTS), gradescope::results(&score, options))
-        })?;
-        let (done, open) = (work(&students[..number]), work(&students[number..]));
-        let left = began.elapsed() * open / done.max(1);
-        let not_graded = match score.not_graded {
-            0 => String::new(),
-            count => format!(", {count} not graded"),
-        };
-        eprintln!(
-            "{number:3} of {}  {}: {} of {} claims hold{not_graded}{}",
-            students.len(),
-            table::shown(&score.name),
-            score.held,
-            score.claims,
-            in_words(left)
-        );
-        scores.students.push(score);
+    let mut pages = feedback::Pages::open(out)?;
+    // There may be several versions.
+    let best = Cell::new(0);
+    let interim = |tasks| {
+        let score = Score::new(&students[0], tasks, Vec::new());
+        if students.len() > 1 || score.held < best.get() {
+            return Ok(());
+        }
+        best.set(score.held);
+        progress::write(&out.join(RESULTS), gradescope::results(&score, options))
+    };
+    for members in groups::each(students) {
+        let first = scores.students.len();
+        scores
+            .students
+            .extend(grade_group(members, options, |it| grade_one(it, &interim))?);
+        let number = scores.students.len();
         scores.is_complete = number == students.len();
+        // The pictures take time, so the scores are saved first.
         written = write(all, &scores, options)?;
+        hand_back(all, members, &scores.students[first], options, &mut pages)?;
+        let (done, open) = (work(&students[..number]), work(&students[number..]));
+        let left = in_words(began.elapsed() * open / done.max(1));
+        for (number, score) in (1..).zip(&mut scores.students).skip(first) {
+            let (name, total) = (table::shown(&score.name), score.total());
+            eprintln!("{number:3} of {}  {name}: {total}{left}", students.len());
+            // This deletes the copies of the engines.
+            score.tasks.iter_mut().for_each(|it| it.rerun = None);
+        }
     }
+    written.push(pages.folder);
     let seconds = began.elapsed().as_secs();
     eprintln!("It took {seconds} seconds.\n");
     table::show(&scores);
     if let Some(list) = &all.list {
         say!("");
-        for (place, line) in list.fill(&marks(all, &scores)).1.iter().enumerate() {
+        for (place, line) in list
+            .fill(&marks(all, &scores, options))
+            .1
+            .iter()
+            .enumerate()
+        {
             say!("{}", indented(&table::shown(line), 2 * place.min(1)));
         }
     }
@@ -162,19 +177,87 @@ pub(super) fn grade_class<'a>(
     Ok(all.problems.is_empty() && scores.students.iter().all(|score| score.not_graded == 0))
 }
 
+fn grade_group<'a>(
+    members: &[Student<'a>],
+    options: &GradeOptions,
+    grade: impl Fn(&Student<'a>) -> Result<Score, Failure>,
+) -> Result<Vec<Score>, Failure> {
+    let mut scores = members.iter().map(grade).collect::<Result<Vec<_>, _>>()?;
+    groups::share(members, &mut scores);
+    for score in &mut scores {
+        let percent = (options.weights.share(&score.tasks) * 10_000.0).round() / 100.0;
+        score.weighted_percent = options.weights.are_given().then_some(percent);
+    }
+    if let Some(Score { notes, tasks, .. }) = scores.first_mut() {
+        notes.extend(tasks.iter().filter_map(TaskScore::choice));
+    }
+    Ok(scores)
+}
+
+/// Writes a group's page for each member.
+fn hand_back(
+    all: &Submissions<'_>,
+    members: &[Student<'_>],
+    score: &Score,
+    options: &GradeOptions,
+    pages: &mut feedback::Pages,
+) -> Result<(), Failure> {
+    let points = match (&all.list, mark(members, score, options)) {
+        (Some(list), Mark::Share(share, _)) => Some(list.points(share)),
+        (_, Mark::Draft) => Some("No mark, because this is only a draft".to_owned()),
+        _ => None,
+    };
+    let who: Vec<_> = members.iter().map(|it| it.name.as_str()).collect();
+    let page = feedback::page(&who, points.as_deref(), score, options)?;
+    // Where groups submit, Moodle would take a member's number for that of another group.
+    let is_of_group = |it: &Student<'_>| it.row.is_none() && it.address.ends_with(names::MOODLE);
+    for member in members {
+        let is_covered = !is_of_group(member) && members.iter().any(is_of_group);
+        pages.write(
+            if is_covered {
+                &member.name
+            } else {
+                &member.address
+            },
+            &page,
+        )?;
+    }
+    Ok(())
+}
+
+fn mark(members: &[Student<'_>], score: &Score, options: &GradeOptions) -> Mark {
+    let has_submitted =
+        |it: &Student<'_>| it.row.is_some() && !it.is_draft && !it.entries.is_empty();
+    if score.not_graded > 0 {
+        Mark::NotGraded
+    } else if score.tasks.iter().all(|it| it.state == State::Missing) {
+        Mark::NotHandedIn
+    } else if members.iter().any(|it| it.is_draft) && !members.iter().any(has_submitted) {
+        Mark::Draft
+    } else {
+        let tasks = score
+            .tasks
+            .iter()
+            .map(|it| format!("{} ({})", it.task, it.in_words()));
+        Mark::Share(
+            options.weights.share(&score.tasks),
+            tasks.collect::<Vec<_>>().join(", "),
+        )
+    }
+}
+
 /// The marks for the rows of the class list.
-fn marks(all: &Submissions<'_>, scores: &Scores) -> BTreeMap<usize, Mark> {
-    let mut marks = BTreeMap::new();
-    for (place, student) in all.students.iter().enumerate() {
-        let Some(row) = student.row else { continue };
-        let is_final = |it: &&Score| it.not_graded == 0 && !marks.contains_key(&row);
-        let mark = match scores.students.get(place).filter(is_final) {
-            None => Mark::NotGraded,
-            Some(it) if it.tasks.iter().all(|it| it.state == State::Missing) => Mark::NotHandedIn,
-            #[allow(clippy::cast_precision_loss, reason = "there are few claims")]
-            Some(it) => Mark::Share(it.held as f64 / it.claims.max(1) as f64),
-        };
-        marks.insert(row, mark);
+fn marks(all: &Submissions<'_>, scores: &Scores, options: &GradeOptions) -> BTreeMap<usize, Mark> {
+    let (mut marks, mut scores) = (BTreeMap::new(), scores.students.iter());
+    for members in groups::each(&all.students) {
+        let score = scores.nth(members.len() - 1);
+        for row in members.iter().filter_map(|it| it.row) {
+            let score = score.filter(|_| !marks.contains_key(&row));
+            marks.insert(
+                row,
+                score.map_or(Mark::NotGraded, |it| mark(members, it, options)),
+            );
+        }
     }
     marks
 }
@@ -195,7 +278,10 @@ fn write(
         files.push((RESULTS, gradescope::results(score, options).into_bytes()));
     }
     if let Some(list) = &all.list {
-        files.push((list.name_of_copy(), list.fill(&marks(all, scores)).0));
+        files.push((
+            list.name_of_copy(),
+            list.fill(&marks(all, scores, options)).0,
+        ));
     }
     let written = files.into_iter().map(|(name, content)| {
         let path = folder(all, options).join(name);

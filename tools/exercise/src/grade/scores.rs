@@ -4,6 +4,7 @@
 //! score.
 
 use std::path::PathBuf;
+use std::rc::Rc;
 
 use catalogue::{Claim, Task, Wrong};
 use serde::{Serialize, Serializer};
@@ -13,13 +14,16 @@ use super::known::Likeness;
 use super::search::{Answer, listed};
 use super::witness::Trial;
 use crate::claims::Outcome;
-use crate::course::{Scored, Verdict};
+use crate::course::{self, Scored, Verdict};
 use crate::failure::Failure;
 
 /// The maximum length of an explanation. The rest is cut off.
 const MAX_CHARACTERS: usize = 4000;
 
-#[derive(Debug, Serialize)]
+/// Runs a stage on an engine, whose files exist as long as this value.
+pub(crate) type Rerun = Rc<dyn Fn(&course::Trial<'_>) -> Result<Scored, Failure>>;
+
+#[derive(Serialize)]
 pub(crate) struct Scores {
     /// False if grading was stopped before the last student.
     pub(crate) is_complete: bool,
@@ -30,7 +34,7 @@ pub(crate) struct Scores {
     pub(crate) students: Vec<Score>,
 }
 
-#[derive(Debug, Serialize)]
+#[derive(Default, Serialize)]
 pub(crate) struct Score {
     /// The name of the student's folder, or the prefix of the student's files.
     pub(crate) student: String,
@@ -46,12 +50,15 @@ pub(crate) struct Score {
     pub(crate) claims: usize,
     /// The percentage of claims that hold, rounded down.
     pub(crate) percent: usize,
+    /// The mark under the teacher's weights, rounded to hundredths.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) weighted_percent: Option<f64>,
     pub(crate) tasks: Vec<TaskScore>,
     /// Files that were not graded, and decisions that the teacher should know about.
     pub(crate) notes: Vec<String>,
 }
 
-#[derive(Clone, Debug, Default, Serialize)]
+#[derive(Clone, Default, Serialize)]
 pub(crate) struct TaskScore {
     /// The task's number, such as `01.2`.
     pub(crate) task: String,
@@ -70,6 +77,11 @@ pub(crate) struct TaskScore {
     /// The other versions that were graded, each with its score.
     #[serde(skip)]
     pub(crate) others: Vec<String>,
+    /// The text of `file`.
+    #[serde(skip)]
+    pub(crate) code: Option<String>,
+    #[serde(skip)]
+    pub(crate) rerun: Option<Rerun>,
 }
 
 /// Of two versions with the same score, the one with the later state tells the student more.
@@ -120,7 +132,7 @@ impl Score {
     pub(crate) fn new(
         student: &Student<'_>,
         mut tasks: Vec<TaskScore>,
-        mut notes: Vec<String>,
+        notes: Vec<String>,
     ) -> Self {
         for task in &mut tasks {
             let misfit = student.misfit.as_ref().filter(|_| task.held == 0);
@@ -133,19 +145,33 @@ impl Score {
                 task.doubt_failures(|_| Some(doubt.clone()));
             }
         }
-        notes.extend(tasks.iter().filter_map(TaskScore::choice));
-        let held = tasks.iter().map(|task| task.held).sum();
-        let claims = tasks.iter().map(|task| task.claims.len()).sum();
-        Score {
+        let mut score = Score {
             student: student.id.clone(),
             name: student.name.clone(),
             id: student.platform_id.clone(),
-            held,
-            not_graded: tasks.iter().map(TaskScore::not_graded).sum(),
-            claims,
-            percent: held * 100 / claims.max(1),
-            tasks,
             notes: [student.notes.clone(), notes].concat(),
+            ..Score::default()
+        };
+        score.set_tasks(tasks);
+        score
+    }
+
+    pub(super) fn set_tasks(&mut self, tasks: Vec<TaskScore>) {
+        self.held = tasks.iter().map(|task| task.held).sum();
+        self.not_graded = tasks.iter().map(TaskScore::not_graded).sum();
+        self.claims = tasks.iter().map(|task| task.claims.len()).sum();
+        self.percent = self.held * 100 / self.claims.max(1);
+        self.tasks = tasks;
+    }
+
+    /// The total, in words.
+    pub(crate) fn total(&self) -> String {
+        let held = format!("{} of {}", self.held, self.claims);
+        match (self.not_graded, self.weighted_percent) {
+            (open, _) if open == self.claims => "not graded".to_owned(),
+            (0, None) => format!("{held} ({} %)", self.percent),
+            (0, Some(percent)) => format!("{held} (weighted: {percent} %)"),
+            (open, _) => format!("{held}, {open} not graded"),
         }
     }
 
@@ -242,7 +268,11 @@ impl TaskScore {
             std::mem::swap(self, &mut other);
         }
         self.others.append(&mut other.others);
-        self.others.extend(other.file_and_score());
+        // The members of a group may hand in the same file.
+        let other = other
+            .file_and_score()
+            .filter(|it| Some(it) != self.file_and_score().as_ref());
+        self.others.extend(other);
     }
 
     fn file_and_score(&self) -> Option<String> {
@@ -262,7 +292,7 @@ impl TaskScore {
     }
 
     /// Says which of several versions counts.
-    fn choice(&self) -> Option<String> {
+    pub(super) fn choice(&self) -> Option<String> {
         let best = self.file_and_score().filter(|_| !self.others.is_empty())?;
         Some(format!(
             "in {}, {best} counts, not {}",
@@ -324,6 +354,7 @@ impl TaskScore {
             title: task.about.title.clone(),
             state,
             file: answer.map(|answer| answer.file.clone()),
+            code: answer.and_then(|it| it.text.clone().ok()),
             is_the_solution: answer.is_some_and(|it| it.likeness == Likeness::Solution),
             why: why.map(|why| shortened(&why)),
             ..TaskScore::default()

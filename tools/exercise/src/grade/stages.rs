@@ -1,6 +1,8 @@
 //! Grades the engines of the course. Each scenario of a stage, and each hundred of its seeds, is a
 //! claim.
 
+use std::rc::Rc;
+
 use catalogue::{Claim, Task};
 
 use super::engines::{Form, SCRIPT};
@@ -11,7 +13,7 @@ use super::scores::{State, TaskScore};
 use super::search::{Answer, listed};
 use super::{GradeOptions, errors, known, versions};
 use crate::check::Workspace;
-use crate::course::{Built, Check, Grader, Profile, Program, Scored, Verdict};
+use crate::course::{Built, Check, Grader, Profile, Program, Scored, Trial, Verdict};
 use crate::failure::Failure;
 use crate::text;
 
@@ -189,12 +191,13 @@ impl<'a> Stages<'a> {
                 });
             }
         };
-        let run = |stage: &Task| engine.scores(stage, &self.options.trial());
+        let run = move |stage: &Task, trial: &Trial<'_>| engine.scores(stage, trial);
         let tasks = score_each(
             &self.asked,
             Some(answer),
             known::stage_of(text),
             run,
+            self.options,
             interim,
         )?;
         let notes = Vec::new();
@@ -215,13 +218,17 @@ pub(super) fn score_each(
     stages: &[Task],
     answer: Option<&Answer<'_>>,
     copied: Option<u32>,
-    run: impl Fn(&Task) -> Result<Scored, Failure>,
+    run: impl Fn(&Task, &Trial<'_>) -> Result<Scored, Failure> + 'static,
+    options: &GradeOptions,
     interim: Interim<'_>,
 ) -> Result<Vec<TaskScore>, Failure> {
     let open = |stage| TaskScore::untried(stage, None, State::NotGraded, Some(STOPPED.to_owned()));
     let mut tasks: Vec<_> = stages.iter().map(open).collect();
+    let run = Rc::new(run);
     for (place, stage) in stages.iter().enumerate() {
-        tasks[place] = TaskScore::of_stage(stage, answer, run(stage))?;
+        tasks[place] = TaskScore::of_stage(stage, answer, run(stage, &options.trial()))?;
+        let (run, own) = (Rc::clone(&run), stage.clone());
+        tasks[place].rerun = Some(Rc::new(move |trial| run(&own, trial)));
         // Continuing from a solution is part of the course, so only the stages that it solves count
         // as copied.
         tasks[place].is_the_solution = Some(stage.about.number) <= copied;

@@ -10,7 +10,7 @@ use std::path::Path;
 use super::class_list::ClassList;
 use super::handed_in::{Entry, Student, Submissions, entries};
 use super::names::{self, Platform, Sender};
-use super::{GradeOptions, engines};
+use super::{GradeOptions, class_list, engines, groups};
 use crate::failure::Failure;
 
 /// Finds the students and their files, without looking for answers.
@@ -38,6 +38,16 @@ pub(super) fn find(
         class.sort(&entries(path)?);
     }
     let mut students: Vec<_> = class.students.into_values().collect();
+    if let Some(path) = &options.groups {
+        let assign = |file: &[u8]| groups::assign(file, class.list, &mut students);
+        class.notes.extend(class_list::read(path, assign)?);
+    }
+    for student in &mut students {
+        student.is_draft = class
+            .list
+            .zip(student.row)
+            .is_some_and(|(list, row)| list.is_draft(row));
+    }
     tell_apart(&mut students);
     Ok(Submissions {
         students,
@@ -61,7 +71,7 @@ impl Class<'_> {
         for (entry, sender) in all.iter().zip(self.senders(all)) {
             let name = names::archive(&entry.name).filter(|_| !entry.is_folder);
             let stem = entry.name.rsplit_once('.').map_or(&*entry.name, |it| it.0);
-            if self.list.is_some_and(|it| it.is_at(&entry.path)) {
+            if self.options.is_input(&entry.path) {
                 continue;
             }
             match name {
@@ -159,14 +169,10 @@ impl Class<'_> {
             None => list.row_called(name),
         });
         let student = self.students.entry(key).or_insert_with(|| Student {
-            id: sender.map_or(name, |it| it.key).to_owned(),
-            name: sender.map_or(name, |it| it.name).to_owned(),
-            platform_id: sender.map_or(name, |it| it.id).to_owned(),
-            row,
             is_one_person: row.is_some()
                 || self.options.is_single
                 || sender.is_some_and(|it| it.platform != Platform::Canvas),
-            ..Student::default()
+            ..Student::new(name, sender, row)
         });
         if entry.is_folder && !student.entries.iter().any(|it| it.is_folder) {
             student.id.clone_from(&entry.name);

@@ -31,16 +31,7 @@ pub(crate) fn show(scores: &Scores) {
             format!("  {cell:>0$}", name.len().max(6))
         });
         let cells: String = cells.collect();
-        let total = if score.not_graded == score.claims {
-            "not graded".to_owned()
-        } else if score.not_graded > 0 {
-            format!(
-                "{} of {}, {} not graded",
-                score.held, score.claims, score.not_graded
-            )
-        } else {
-            format!("{} of {} ({} %)", score.held, score.claims, score.percent)
-        };
+        let total = score.total();
         say!("{}{cells}  {total}", padded(&shown(&score.name), longest));
     }
     say!("\n-  not handed in    .  not started    !  does not compile or start    ?  not graded");

@@ -62,7 +62,12 @@ pub(super) fn keep<'a>(mut all: Vec<Answer<'a>>, student: &mut Student<'a>) {
         versions.retain(|it| it.answer.form.is_main() || !it.launchers.is_empty());
     }
     if !student.is_one_person && student.crowd.is_none() {
-        student.crowd = crowd(&Vec::from_iter(versions.iter().map(|it| &*it.answer.file)));
+        student.crowd = crowd(
+            &versions
+                .iter()
+                .map(|it| &*it.answer.file)
+                .collect::<Vec<_>>(),
+        );
     }
     let mut kept: Vec<Version<'_>> = Vec::new();
     for version in versions {

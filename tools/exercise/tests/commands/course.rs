@@ -210,6 +210,8 @@ fn a_class_gets_partial_credit_for_each_stage_from_secret_seeds() {
     let why = partial["tasks"][0]["claims"][7]["why"].as_str().unwrap();
     let seed: u64 = why.rsplit_once("--seed ").unwrap().1.parse().unwrap();
     assert!(seed > 300, "{why}");
+    let page = course.read("class/feedback/partial_feedback.html");
+    assert!(page.contains("<svg") && !page.contains(&seed.to_string()));
     course.write(FILE, &course.read("class/partial/my_raft (2).rs"));
     course.expect(
         &format!("check raft.1 --seed {seed}"),

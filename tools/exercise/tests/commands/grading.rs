@@ -138,6 +138,33 @@ fn the_best_of_a_students_own_versions_counts_for_each_task() {
 }
 
 #[test]
+fn weights_reach_every_file_that_has_a_mark() {
+    let tiny = Tiny::new();
+    class(&tiny, &[("anna/double.rs", &answer("number"))]);
+    tiny.write(
+        "list.csv",
+        "Student,ID,Section,A (9)\nPoints Possible,,,20\nAnna,1,A,\n",
+    );
+    graded(
+        &tiny,
+        "--class-list list.csv --weights 01.1=3,01.2=1,01.3=0",
+    );
+    for (file, says) in [
+        ("upload.csv", "Anna,1,A,7.5"),
+        ("scores.csv", ",anna,37.5"),
+        ("scores.json", r#""weighted_percent": 37.5"#),
+        ("results.json", r#""max_score": 1.5"#),
+        ("feedback/anna_feedback.html", "7.5 of 20 points"),
+        ("feedback/anna_feedback.html", "Of 10 you make 10"),
+    ] {
+        assert_says(&tiny.read(&format!("class/{file}")), &[says]);
+    }
+    let (code, said) = tiny.run("grade class --weights 01.1=3");
+    assert_eq!(code, 2);
+    assert_says(&said, &["01.1, 01.2, 01.3"]);
+}
+
+#[test]
 fn the_columns_stay_aligned_whatever_the_students_are_called() {
     let tiny = Tiny::new();
     // macOS stores an accent as a combining character, and some characters are wide. The numbers

@@ -2,6 +2,7 @@
 
 #![cfg(all(unix, feature = "programs"))]
 
+mod feedback;
 mod gradebook;
 mod gradescope;
 mod overlooked;
@@ -53,6 +54,10 @@ impl Teacher {
 
     fn read(&self, name: &str) -> String {
         fs::read_to_string(self.path(name)).unwrap()
+    }
+
+    fn page(&self, student: &str) -> String {
+        self.read(&format!("feedback/{student}_feedback.html"))
     }
 
     fn json(&self, name: &str) -> Value {

@@ -40,7 +40,7 @@ fn a_spare_copy_of_our_solution_does_not_count() {
         return;
     }
     let teacher = Teacher::of(&[
-        ("anna/work/raft.py", &idle()),
+        ("anna/work/raft.py", &format!("{PYTHON}(")),
         ("anna/raft.py", PYTHON),
         ("anna/run.sh", "python3 raft.py"),
         ("ben/raft.py", STARTER),
@@ -54,7 +54,7 @@ fn a_spare_copy_of_our_solution_does_not_count() {
         ("chris/reference.py", PYTHON),
     ]);
     let says = [
-        "anna 0/8",
+        "anna !",
         "ben .",
         "chris 0/8",
         "anna: raft.py does not count",
@@ -80,7 +80,10 @@ fn a_missing_package_is_not_a_zero_but_a_wrong_import_of_the_library_is() {
     {
         return;
     }
-    let lazy = wrong().replace("True", "__import__('absent_here')");
+    let lazy = PYTHON.replace(
+        "self.voted_for in (None, sender)",
+        "__import__('absent_here')",
+    );
     let teacher = Teacher::of(&[
         ("anna/raft.py", &format!("import absent_here\n{PYTHON}")),
         ("anna/old/raft.py", &idle()),

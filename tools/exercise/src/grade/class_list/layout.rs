@@ -45,7 +45,7 @@ pub(super) fn recognize(rows: &[Row]) -> Option<Layout> {
 
 type Columns = (Platform, usize, Vec<Assignment>);
 
-fn position(header: &[String], name: &str) -> Option<usize> {
+pub(super) fn position(header: &[String], name: &str) -> Option<usize> {
     header.iter().position(|it| it.eq_ignore_ascii_case(name))
 }
 
@@ -96,8 +96,7 @@ fn blackboard(header: &[String]) -> Option<Columns> {
 fn moodle(header: &[String], rows: &[Row]) -> Option<Columns> {
     let rows: Vec<_> = rows.iter().filter(|it| participant(it).is_some()).collect();
     let first = rows.first()?;
-    // The header of the last change, "Last modified (grade)", has brackets in any language.
-    let changed = header.iter().rposition(|it| it.ends_with([')', '）']))?;
+    let changed = last_change(header)?;
     let is_before_maximum = |column: &usize| {
         let maximum = first.cell(column + 1);
         let is_mark = |cell: &str| cell.is_empty() || points(cell).is_some();
@@ -120,6 +119,11 @@ fn moodle(header: &[String], rows: &[Row]) -> Option<Columns> {
         .to_owned(),
     };
     Some((Platform::Moodle, 0, vec![assignment]))
+}
+
+/// Moodle's column "Last modified (grade)", which has brackets in any language.
+pub(super) fn last_change(header: &[String]) -> Option<usize> {
+    header.iter().rposition(|it| it.ends_with([')', '）']))
 }
 
 /// The number of a row that begins with `Participant 57` or `Teilnehmer/in57`.

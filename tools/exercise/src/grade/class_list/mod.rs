@@ -1,29 +1,36 @@
 //! The class list that Canvas, Moodle or Blackboard exports, and imports again with marks.
-//!
-//! The rule: a cell changes only to a final mark. Anything else stays out of the file, because
-//! Moodle would import `?` as 0.
 
 mod layout;
 mod sheet;
+mod upload;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::ffi::OsStr;
 use std::fs::File;
 use std::io::Read as _;
 use std::path::{Path, PathBuf};
 
 use layout::{Assignment, Layout};
-use sheet::{Row, Sheet};
+pub(super) use sheet::{Row, Sheet};
+pub(super) use upload::Mark;
 
 use super::names::{Platform, Sender, is_number};
 use crate::failure::Failure;
 
-/// The maximum size of a class list, in bytes.
+/// The maximum size of a table, in bytes.
 const MAX_BYTES: u64 = 16 << 20;
 /// The names of the copy with marks. Blackboard tells tabs from commas by the extension.
 pub(super) const COPIES: [&str; 4] = ["upload.csv", "upload.xls", "upload.tsv", "upload.txt"];
-/// The cells of students who are excused, or were not set the assignment.
-const EXCUSED: [&str; 3] = ["ex", "exempt", "n/a"];
+/// The first word of Moodle's "Draft (not submitted)" in several languages.
+const DRAFT: [&str; 7] = [
+    "Draft",
+    "Borrador",
+    "Bozza",
+    "Brouillon",
+    "Entwurf",
+    "Kladwerk",
+    "Rascunho",
+];
 
 #[derive(Debug)]
 pub(crate) struct ClassList {
@@ -34,42 +41,34 @@ pub(crate) struct ClassList {
     maximum: f64,
 }
 
-/// What grading says about a student.
-#[derive(Clone, Copy, Debug)]
-pub(super) enum Mark {
-    /// The share of the claims that hold, from 0 to 1.
-    Share(f64),
-    NotHandedIn,
-    NotGraded,
+/// Reads a table. An error of `parse` continues a sentence that begins with the file's name.
+pub(super) fn read<T>(
+    path: &Path,
+    parse: impl FnOnce(&[u8]) -> Result<T, String>,
+) -> Result<T, Failure> {
+    let mut file = Vec::new();
+    File::open(path)
+        .and_then(|it| it.take(MAX_BYTES + 1).read_to_end(&mut file))
+        .map_err(|error| Failure::file("read", path, &error))?;
+    let failed = |why| Failure::Failed(format!("{} {why}", path.display()));
+    if file.len() as u64 > MAX_BYTES {
+        return Err(failed(format!("is longer than {} MiB", MAX_BYTES >> 20)));
+    }
+    parse(&file).map_err(failed)
 }
 
 impl ClassList {
     /// `column` names the assignment, which is needed if the file has several.
     pub(super) fn read(path: &Path, column: Option<&str>) -> Result<Self, Failure> {
-        let mut file = Vec::new();
-        File::open(path)
-            .and_then(|it| it.take(MAX_BYTES + 1).read_to_end(&mut file))
-            .map_err(|error| Failure::file("read", path, &error))?;
-        Self::parse(path, &file, column)
-            .map_err(|why| Failure::Failed(format!("{} {why}", path.display())))
+        read(path, |file| Self::parse(path, file, column))
     }
 
     fn parse(path: &Path, file: &[u8], column: Option<&str>) -> Result<Self, String> {
-        if file.len() as u64 > MAX_BYTES {
-            return Err(format!("is longer than {} MiB", MAX_BYTES >> 20));
-        }
-        for separator in *b",;\t" {
-            let sheet = Sheet::parse(file, separator)
-                .ok_or("is not a text file. If it is a workbook, save it as CSV")?;
+        for sheet in Sheet::readings(file)? {
             let Some(layout) = layout::recognize(&sheet.rows) else {
                 continue;
             };
-            if sheet.ends_in_quotes() {
-                let row = sheet.rows.len();
-                return Err(format!(
-                    "has an unclosed quotation mark in row {row}. Export it again"
-                ));
-            }
+            sheet.check_quotes()?;
             let assignment = choose(&layout, column)?.clone();
             let Assignment { name, maximum, .. } = &assignment;
             let Some(maximum) = layout::points(maximum).filter(|it| *it > 0.0) else {
@@ -92,13 +91,9 @@ impl ClassList {
             .to_owned())
     }
 
-    pub(super) fn is_at(&self, path: &Path) -> bool {
-        let own = self.path.canonicalize().ok();
-        own.is_some() && path.canonicalize().ok() == own
-    }
-
     pub(super) fn name_of_copy(&self) -> &'static str {
         let extension = self.path.extension().map(OsStr::to_ascii_lowercase);
+        let extension = extension.filter(|_| self.layout.platform != Platform::Canvas);
         let is_alike = |it: &&str| Path::new(it).extension() == extension.as_deref();
         COPIES.into_iter().find(is_alike).unwrap_or(COPIES[0])
     }
@@ -126,7 +121,7 @@ impl ClassList {
             other if other != self.layout.platform => None,
             // The folder of a group has the group's number, which may also be a participant's.
             Platform::Moodle => self.only_row(|row, id| {
-                id == sender.id && (0..2).any(|it| has_letters_of(sender.name, row.cell(it)))
+                id == sender.id && (0..2).any(|it| is_same_name(sender.name, row.cell(it)))
             }),
             _ => (self.only_row(|_, id| id.eq_ignore_ascii_case(sender.id)))
                 .or_else(|| self.only_row(|_, id| has_lost_zeros(id, sender.id))),
@@ -135,10 +130,6 @@ impl ClassList {
 
     /// The row for a folder that is named after a student: by id, name, login or mail address.
     pub(super) fn row_called(&self, name: &str) -> Option<usize> {
-        let words = |text: &str| -> BTreeSet<_> {
-            let words = text.split([' ', ',']).filter(|it| !it.is_empty());
-            words.map(str::to_lowercase).collect()
-        };
         let name = words(name);
         self.only_row(|row, _| {
             // The last and the first name may have a column each.
@@ -153,48 +144,28 @@ impl ClassList {
         has_lost_zeros(self.sheet.rows[row].cell(self.layout.id), id)
     }
 
-    /// Returns the file with these `marks`, by row, and lines that tell the teacher what it has.
-    pub(super) fn fill(&self, marks: &BTreeMap<usize, Mark>) -> (Vec<u8>, Vec<String>) {
-        let Assignment { column, name, .. } = &self.assignment;
-        let mut numbers = BTreeMap::new();
-        let mut exceptions = BTreeMap::<_, Vec<_>>::new();
-        for (at, row, _) in self.students() {
-            let old = row.cell(*column);
-            let what = match marks.get(&at) {
-                _ if EXCUSED.contains(&&*old.to_lowercase()) => "Unchanged, excused",
-                None | Some(Mark::NotHandedIn) => "Unchanged, not handed in",
-                Some(Mark::NotGraded) => "Unchanged, NOT GRADED",
-                Some(Mark::Share(share)) => {
-                    let new = self.spelled(share * self.maximum);
-                    let is_kept = [None, layout::points(&new)].contains(&layout::points(old));
-                    numbers.insert(at, new);
-                    if is_kept {
-                        continue;
-                    }
-                    "Replaced an earlier mark"
-                }
-            };
-            let who = row.cells[..row.cells.len().min(self.layout.id.max(1) + 1)].join(" ");
-            exceptions.entry(what).or_default().push(who);
-        }
-        let mut lines = vec![format!(
-            "For {:?}: {} of {} rows got a mark in \"{name}\", out of {} points.",
-            self.layout.platform,
-            numbers.len(),
-            self.students().count(),
-            self.maximum
-        )];
-        lines.extend((exceptions.iter()).map(|(what, who)| format!("{what}: {}", who.join("; "))));
-        (self.sheet.with_numbers(*column, &numbers), lines)
+    /// Whether Moodle says that this row's student has not submitted the files yet.
+    pub(super) fn is_draft(&self, row: usize) -> bool {
+        let cells = self.sheet.rows[row]
+            .cells
+            .iter()
+            .take(self.assignment.column);
+        let mut words = cells.filter_map(|it| it.split_once(" ("));
+        self.layout.platform == Platform::Moodle && words.any(|it| DRAFT.contains(&it.0))
     }
 
-    /// Rounds to hundredths, and uses the decimal mark of the file's maximum.
-    fn spelled(&self, points: f64) -> String {
-        let mut marks = self.assignment.maximum.rmatches(['.', ',']);
-        let rounded = ((points * 100.0).round() / 100.0).min(self.maximum);
-        rounded
-            .to_string()
-            .replace('.', marks.next().unwrap_or("."))
+    /// The student of this row, as the platform would name them in a download.
+    pub(super) fn sender<'a>(&'a self, row: usize, name: &'a str) -> Sender<'a> {
+        let id = self.students().find(|it| it.0 == row).map_or("", |it| it.2);
+        let platform = self.layout.platform;
+        Sender {
+            platform,
+            key: name,
+            name,
+            id,
+            file: "",
+            attempt: "",
+        }
     }
 }
 
@@ -227,14 +198,54 @@ fn has_lost_zeros(cell: &str, id: &str) -> bool {
     is_number(id) && cell != id && cell == id.trim_start_matches('0')
 }
 
-/// Whether `text` has the ASCII letters of each word of `name`, in order. Other letters do not
-/// always survive an archive or a spreadsheet.
-fn has_letters_of(text: &str, name: &str) -> bool {
-    name.split_whitespace().all(|word| {
-        let mut rest = text.chars();
-        let mut letters = word.chars().filter(char::is_ascii_alphabetic);
-        letters.all(|letter| rest.any(|it| it.eq_ignore_ascii_case(&letter)))
-    })
+/// The words of a name, in any order and case.
+pub(super) fn words(name: &str) -> BTreeSet<String> {
+    let words = name.split(|it: char| it.is_whitespace() || it == ',');
+    words
+        .filter(|it| !it.is_empty())
+        .map(str::to_lowercase)
+        .collect()
+}
+
+/// Whether a file's name has the `listed` name. Letters outside ASCII do not always survive an
+/// archive or a spreadsheet, so they may differ, as long as at least one word is recognized.
+fn is_same_name(of_file: &str, listed: &str) -> bool {
+    // Without a locale, `unzip` writes `ë` as `#U00eb`.
+    let escaped = |it: char| {
+        if it.is_ascii() {
+            it.to_string()
+        } else {
+            format!("#U{:04x}", u32::from(it))
+        }
+    };
+    let letters = |text: &str| {
+        text.replace(|it: char| !it.is_alphabetic(), "")
+            .to_lowercase()
+    };
+    let is_equal = |one: &str, other: &str| {
+        [
+            letters(other),
+            letters(&other.chars().map(escaped).collect::<String>()),
+        ]
+        .contains(&letters(one))
+            && !letters(one).is_empty()
+    };
+    let is_fragile = |word: &str| !word.is_ascii() || word.contains(['?', '#']);
+    let is_found = |word: &str| {
+        let ascii = word.replace(|it: char| !it.is_ascii_alphabetic(), "");
+        of_file.split([' ', '-']).any(|other| {
+            let mut rest = other.chars();
+            let is_damaged = is_fragile(word) && is_fragile(other) && !ascii.is_empty();
+            is_equal(other, word)
+                || is_damaged && ascii.chars().all(|letter| rest.any(|it| it == letter))
+        })
+    };
+    let mut words = listed
+        .split([' ', '-'])
+        .filter(|it| it.contains(char::is_alphabetic));
+    is_equal(of_file, listed)
+        || words.clone().any(is_found)
+            && words.all(|it| is_found(it) || !it.contains(|it: char| it.is_ascii_alphabetic()))
 }
 
 #[cfg(test)]

@@ -10,33 +10,38 @@ type Encode = fn(u16) -> [u8; 2];
 const BYTE_ORDER_MARK: &[u8] = "\u{feff}".as_bytes();
 
 #[derive(Debug)]
-pub(super) struct Sheet {
+pub(crate) struct Sheet {
     /// The file, with UTF-16 converted to UTF-8. In other encodings, the separators are ASCII too,
     /// so there is no need to know which it is.
     bytes: Vec<u8>,
     /// Encodes a code unit, if the file is in UTF-16.
     utf16: Option<Encode>,
     separator: u8,
-    pub(super) rows: Vec<Row>,
+    pub(crate) rows: Vec<Row>,
 }
 
 #[derive(Debug, Default)]
-pub(super) struct Row {
+pub(crate) struct Row {
     /// The cells, without quotes and surrounding spaces.
-    pub(super) cells: Vec<String>,
+    pub(crate) cells: Vec<String>,
     spans: Vec<Range<usize>>,
 }
 
 impl Row {
     /// A spreadsheet may leave out the empty cells at the end of a row.
-    pub(super) fn cell(&self, column: usize) -> &str {
+    pub(crate) fn cell(&self, column: usize) -> &str {
         self.cells.get(column).map_or("", String::as_str)
     }
 }
 
 impl Sheet {
-    /// Returns `None` if the file is not text.
-    pub(super) fn parse(file: &[u8], separator: u8) -> Option<Self> {
+    /// The file as it would be with each possible separator.
+    pub(crate) fn readings(file: &[u8]) -> Result<Vec<Self>, &'static str> {
+        let all: Option<_> = b",;\t".iter().map(|it| Self::parse(file, *it)).collect();
+        all.ok_or("is not a text file. If it is a workbook, save it as CSV")
+    }
+
+    fn parse(file: &[u8], separator: u8) -> Option<Self> {
         let (bytes, utf16): (_, Option<Encode>) = match file {
             [0xFF, 0xFE, ..] | [_, 0, ..] => (
                 from_utf16(file, u16::from_le_bytes)?,
@@ -56,26 +61,30 @@ impl Sheet {
         })
     }
 
-    /// Whether the last cell begins with a quotation mark that is never closed.
-    pub(super) fn ends_in_quotes(&self) -> bool {
+    /// Fails if the last cell begins with a quotation mark that is never closed.
+    pub(crate) fn check_quotes(&self) -> Result<(), String> {
         let longer = [&self.bytes[..], b"\nrow"].concat();
-        rows(&longer, self.separator).len() == self.rows.len()
+        match rows(&longer, self.separator).len() {
+            row if row == self.rows.len() => {
+                Err(format!("has an unclosed quotation mark in row {row}"))
+            }
+            _ => Ok(()),
+        }
     }
 
-    /// The file with these `numbers`, by row, in `column`, which must not be the first.
-    pub(super) fn with_numbers(&self, column: usize, numbers: &BTreeMap<usize, String>) -> Vec<u8> {
-        let (mut file, mut copied) = (Vec::new(), 0);
-        for (row, number) in numbers {
-            let spans = &self.rows[*row].spans;
+    /// The file with these `cells`, by row and column. They are in ASCII, and in no first column.
+    pub(super) fn with_cells(&self, cells: &BTreeMap<(usize, usize), String>) -> Vec<u8> {
+        let (mut file, mut copied, mut previous) = (Vec::new(), 0, None);
+        for (&(row, column), text) in cells {
+            let spans = &self.rows[row].spans;
             let end = spans.last().map_or(copied, |it| it.end);
             let span = spans.get(column).cloned().unwrap_or(end..end);
             file.extend(&self.bytes[copied..span.start]);
-            file.extend((spans.len()..=column).map(|_| self.separator));
-            copied = span.end;
-            let is_quoted =
-                self.bytes[span].starts_with(b"\"") || number.as_bytes().contains(&self.separator);
-            let quote = if is_quoted { "\"" } else { "" };
-            file.extend(format!("{quote}{number}{quote}").bytes());
+            let missing = (spans.len()..=column).filter(|it| Some((row, *it)) > previous);
+            file.extend(missing.map(|_| self.separator));
+            (copied, previous) = (span.end, Some((row, column)));
+            let is_quoted = self.bytes[span].starts_with(b"\"");
+            file.extend(field(text, self.separator, is_quoted).bytes());
         }
         file.extend(&self.bytes[copied..]);
         match self.utf16 {
@@ -84,6 +93,21 @@ impl Sheet {
                 .collect(),
             None => file,
         }
+    }
+
+    /// A row of a new file, with commas unless this one has semicolons.
+    pub(super) fn line<'a>(&self, cells: impl Iterator<Item = &'a str>) -> String {
+        let separator = if self.separator == b';' { b';' } else { b',' };
+        let fields: Vec<_> = cells.map(|it| field(it, separator, false)).collect();
+        fields.join(&char::from(separator).to_string()) + "\n"
+    }
+}
+
+fn field(text: &str, separator: u8, is_quoted: bool) -> String {
+    if is_quoted || text.contains([separator.into(), '"', '\r', '\n']) {
+        format!("\"{}\"", text.replace('"', "\"\""))
+    } else {
+        text.to_owned()
     }
 }
 
@@ -107,7 +131,9 @@ fn rows(bytes: &[u8], separator: u8) -> Vec<Row> {
         match result {
             ReadFieldResult::InputEmpty => {}
             ReadFieldResult::Field { record_end } => {
-                let text = String::from_utf8_lossy(&cell[..length]);
+                // Excel's older Western encoding has the letters of Latin-1.
+                let latin = |_| cell[..length].iter().copied().map(char::from).collect();
+                let text = String::from_utf8(cell[..length].to_vec()).unwrap_or_else(latin);
                 row.cells.push(text.trim().to_owned());
                 // The reader has consumed the byte that ends the cell, unless the file ends here.
                 row.spans.push(start..at - read.min(1));

@@ -44,6 +44,10 @@ fn export(number: usize, mark: &str) -> String {
     EXPORTS[number].0.replace('@', mark)
 }
 
+fn share(share: f64) -> Mark {
+    Mark::Share(share, "some".to_owned())
+}
+
 fn filled(list: &ClassList, upload: &str, mark: Mark) -> (Vec<u8>, Vec<String>) {
     let row = list.row_of(&sender(upload).unwrap()).expect(upload);
     list.fill(&[(row, mark)].into())
@@ -63,38 +67,80 @@ fn as_saved(text: &str) -> Vec<Vec<u8>> {
 
 #[test]
 fn only_the_mark_changes_however_the_file_was_saved() {
-    for (number, (_, upload, third)) in EXPORTS.into_iter().enumerate() {
+    for (number, (_, upload, third)) in EXPORTS.into_iter().enumerate().skip(2) {
         let [before, after] = ["", third].map(|it| as_saved(&export(number, it)));
         for (before, after) in before.into_iter().zip(after) {
             let list = parse(&before, Some("raft")).expect(upload);
             let file = |mark| filled(&list, upload, mark).0;
-            assert_eq!(file(Mark::Share(1.0 / 3.0)), after, "{upload}");
+            assert_eq!(file(share(1.0 / 3.0)), after, "{upload}");
             assert_eq!(file(Mark::NotGraded), before, "{upload}");
         }
     }
 }
 
 #[test]
-fn a_row_that_ends_early_gets_its_mark_in_the_right_column() {
-    let list = parse(export(0, "").replace("A,,,", "A"), Some("4711")).unwrap();
-    let (file, _) = filled(&list, EXPORTS[0].1, Mark::Share(1.0));
-    assert!(file.ends_with(b"zn,A,,20\n"));
+fn canvas_gets_only_the_new_marks_in_utf_8() {
+    let uploads = [
+        "Student,ID,SIS Login ID,Section,Raft (4711)\nPoints Possible,,,,20.00\n\"Núñez, Zoë\",1002,zn,A,",
+        "LastName;FirstName;ID;Section;Raft (4711)\nPoints Possible;;;;1.000,00\nNúñez;Zoë;1002;A;",
+    ];
+    for ((export, upload, third), expected) in EXPORTS.into_iter().zip(uploads) {
+        for file in as_saved(export) {
+            let (file, _) = filled(
+                &parse(file, Some("4711")).unwrap(),
+                upload,
+                share(1.0 / 3.0),
+            );
+            assert_eq!(file, format!("{expected}{third}\n").as_bytes());
+        }
+    }
+}
+
+#[test]
+fn a_row_that_ends_early_gets_its_mark_and_comment_in_the_right_columns() {
+    let file = export(2, "")
+        .replace(",,,30.00,-", "")
+        .replace("de)\"", "de)\",Feedback comments");
+    let (file, _) = filled(&parse(file, None).unwrap(), EXPORTS[2].1, share(1.0));
+    assert!(String::from_utf8_lossy(&file).contains("ez\",,30,,,Checks passed: some."));
+}
+
+#[test]
+fn a_translated_worksheet_gets_a_comment_in_place_of_our_last_one() {
+    let comment = |score| format!(",Checks passed: {score}. The feedback file has the details.\n");
+    let file = |score| {
+        export(3, "10")
+            .replace(")\"", ")\",Kommentar")
+            .trim()
+            .to_owned()
+            + &comment(score)
+    };
+    let list = parse(file("none"), None).unwrap();
+    assert_eq!(
+        filled(&list, EXPORTS[3].1, share(1.0)).0,
+        file("some").as_bytes()
+    );
 }
 
 #[test]
 fn an_excuse_stays_and_a_replaced_mark_is_reported() {
     let list = parse(export(0, "12.00"), Some("Raft (4711)")).unwrap();
-    let (file, _) = filled(&list, "li_52_9_raft.py", Mark::Share(1.0));
-    assert_eq!(file, export(0, "12.00").as_bytes());
-    let (_, lines) = filled(&list, EXPORTS[0].1, Mark::Share(1.0));
-    assert_eq!(lines[1], "Replaced an earlier mark: Núñez, Zoë 1002");
+    let (file, _) = filled(&list, "li_52_9_raft.py", share(1.0));
+    assert!(file.ends_with(b"Points Possible,,,,20.00\n"));
+    let (_, lines) = filled(&list, EXPORTS[0].1, share(1.0));
+    assert!(lines[1].ends_with("earlier mark: Núñez, Zoë 1002, 12.00 with 20"));
 }
 
 #[test]
 fn the_same_number_is_not_enough_for_a_group_or_another_platform() {
-    let list = parse(export(2, ""), None).unwrap();
-    for name in ["Team A_11_assignsubmission_file", "zoë_11_52_raft.py"] {
-        assert_eq!(list.row_of(&sender(name).unwrap()), None, "{name}");
+    for student in ["Zoë Núñez", "李明", "Ед Ли", "Ed", "O'Te Ám"] {
+        let list = parse(export(2, "").replace("Zoë Núñez", student), None).unwrap();
+        assert_eq!(list.row_of(&sender("zoë_11_52_raft.py").unwrap()), None);
+        for name in [student, "Team Red", "红队", "7"] {
+            let folder = format!("{name}_11_assignsubmission_file");
+            let row = list.row_of(&sender(&folder).unwrap());
+            assert_eq!(row.is_some(), name == student, "{name} {student}");
+        }
     }
 }
 
@@ -123,8 +169,12 @@ fn in_a_file_with_any_byte_damaged_no_other_cell_changes() {
             let Ok(list) = parse(&file, Some("Raft")) else {
                 continue;
             };
-            let marks = list.students().map(|it| (it.0, Mark::Share(0.25)));
-            let again = parse(list.fill(&marks.collect()).0, Some("Raft")).unwrap();
+            let marks = list.students().map(|it| (it.0, share(0.25)));
+            let (upload, _) = list.fill(&marks.collect());
+            if list.layout.platform == Platform::Canvas {
+                continue;
+            }
+            let again = parse(upload, Some("Raft")).unwrap();
             let others = |list: &ClassList| -> Vec<Vec<String>> {
                 let columns = (0..20).filter(|it| *it != list.assignment.column);
                 let cells = |row: &Row| columns.clone().map(|it| row.cell(it).into()).collect();

@@ -1,0 +1,171 @@
+//! Students who work together: the option `--groups`.
+
+use std::collections::BTreeMap;
+
+use super::class_list::{ClassList, Row, Sheet, words};
+use super::handed_in::Student;
+use super::scores::Score;
+use super::versions;
+
+/// The headers of a column with the groups' own names.
+const LABELS: [&str; 5] = ["group", "group name", "group_name", "pair", "team"];
+
+/// Puts the members of each group in `file` side by side, and adds those who have handed in
+/// nothing. Returns notes for the teacher.
+pub(super) fn assign(
+    file: &[u8],
+    list: Option<&ClassList>,
+    students: &mut Vec<Student<'_>>,
+) -> Result<Vec<String>, String> {
+    let row_of = |name: &str| list?.row_called(name);
+    let places = |students: &[Student<'_>], name: &str| -> Vec<usize> {
+        let (row, name) = (row_of(name), words(name));
+        let is_called = |it: &Student<'_>| {
+            row.is_some() && it.row == row
+                || [&it.name, &it.id, &it.platform_id]
+                    .iter()
+                    .any(|it| words(it) == name)
+        };
+        (0..students.len())
+            .filter(|it| is_called(&students[*it]))
+            .collect()
+    };
+    let fit = |sheet: &Sheet| {
+        let cells = sheet.rows.iter().flat_map(|it| &it.cells);
+        let known = cells
+            .clone()
+            .filter(|it| row_of(it).is_some() || !places(students, it).is_empty());
+        (known.count(), cells.count())
+    };
+    let readings = Sheet::readings(file)?
+        .into_iter()
+        .filter(|it| fit(it).0 > 0);
+    let sheet = readings
+        .max_by_key(fit)
+        .ok_or("names nobody in this class")?;
+    sheet.check_quotes()?;
+    let mut notes = Vec::new();
+    for (number, (label, mut names)) in groups(&sheet.rows).into_iter().enumerate() {
+        // Moodle and Blackboard name a group's submission after the group.
+        let is_of_group = |it: &Student<'_>| it.row.is_none() && words(&it.name) == words(label);
+        let of_group = students
+            .iter()
+            .find(|it| is_of_group(it))
+            .map(|it| it.id.clone());
+        names.extend(of_group);
+        let group = names.join(" | ");
+        let listed = names.iter().filter_map(|it| row_of(it)).count();
+        // If only some of the names are in the class list, the others are mistakes.
+        if [0, names.len()].contains(&listed)
+            && names.iter().all(|it| places(students, it).is_empty())
+        {
+            notes.push(format!(
+                "\"{group}\" is a header, or a group that has handed in nothing"
+            ));
+            continue;
+        }
+        for name in &names {
+            let place = match places(students, name)[..] {
+                [place] => place,
+                [] if list.is_none() || row_of(name).is_some() => {
+                    let sender = list
+                        .zip(row_of(name))
+                        .map(|(list, row)| list.sender(row, name));
+                    students.push(Student::new(name, sender, row_of(name)));
+                    students.len() - 1
+                }
+                _ => {
+                    return Err(format!(
+                        "has \"{name}\" in \"{group}\", which fits no student, or several. Use a login or \
+                         a mail address. A column with the groups' names needs the header \"Group\""
+                    ));
+                }
+            };
+            if *students[place].group.get_or_insert(number) != number {
+                return Err(format!("has \"{name}\" in two groups"));
+            }
+        }
+    }
+    students.sort_by_key(|it| it.group);
+    Ok(notes)
+}
+
+/// Each group's name, which may be empty, and its members. Rows with the same name are one group.
+fn groups(rows: &[Row]) -> Vec<(&str, Vec<String>)> {
+    let header = rows.iter().enumerate().find_map(|(at, row)| {
+        let column = row
+            .cells
+            .iter()
+            .position(|it| LABELS.contains(&&*it.to_lowercase()))?;
+        Some((at + 1, column))
+    });
+    let (first, column) = header.unzip();
+    let mut groups = BTreeMap::<_, Vec<_>>::new();
+    for (at, row) in rows.iter().enumerate().skip(first.unwrap_or(0)) {
+        let label = column.map_or("", |it| row.cell(it));
+        for (place, name) in row.cells.iter().enumerate() {
+            if Some(place) != column && !name.is_empty() {
+                groups
+                    .entry((label, label.is_empty().then_some(at)))
+                    .or_default()
+                    .push(name.clone());
+            }
+        }
+    }
+    groups
+        .into_iter()
+        .map(|(key, names)| (key.0, names))
+        .collect()
+}
+
+/// The groups among `students`. Somebody who works alone is a group of one.
+pub(super) fn each<'s, 'a>(students: &'s [Student<'a>]) -> impl Iterator<Item = &'s [Student<'a>]> {
+    students.chunk_by(Student::works_with)
+}
+
+/// Gives all members the best of their scores in each task.
+pub(super) fn share(members: &[Student<'_>], scores: &mut [Score]) {
+    // A note such as "see my partner's upload" must not leave the mark open.
+    let standing = |(it, score): (&Student<'_>, &Score)| {
+        let has_work = it.unread.is_some()
+            || !it.sources.is_empty()
+            || score.tasks.iter().any(|it| it.file.is_some());
+        (has_work, !it.entries.is_empty() && !it.is_draft)
+    };
+    let highest = members.iter().zip(&*scores).map(standing).max();
+    let mut best = Vec::new();
+    for member in members.iter().zip(&*scores) {
+        if Some(standing(member)) == highest {
+            versions::improve(&mut best, member.1.tasks.clone());
+        }
+    }
+    for score in scores {
+        score.set_tasks(best.clone());
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn no_damaged_byte_loses_a_student_or_tears_a_group_apart() {
+        let whole = b"Group;A;B\r\n1;anna;\"chris\"\r\n2;ben;dora\r\n";
+        let mut accepted = 0;
+        for (at, byte) in (0..whole.len()).flat_map(|at| (0..=255).map(move |it| (at, it))) {
+            let (mut file, names) = (*whole, ["anna", "ben", "chris"]);
+            file[at] = byte;
+            let mut all = names.map(|it| Student::new(it, None, None)).into();
+            if assign(&file, None, &mut all).is_ok() {
+                assert!(
+                    names
+                        .iter()
+                        .all(|name| all.iter().any(|it| it.name == *name))
+                );
+                assert!(all.is_sorted_by_key(|it| it.group));
+                accepted += 1;
+            }
+        }
+        assert!(accepted > 1000, "{accepted}");
+    }
+}
