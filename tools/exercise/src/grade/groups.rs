@@ -82,7 +82,9 @@ pub(super) fn assign(
                 }
             };
             if *students[place].group.get_or_insert(number) != number {
-                return Err(format!("has \"{name}\" in two groups"));
+                return Err(format!(
+                    "has \"{name}\" in two groups. Each cell must name one member"
+                ));
             }
         }
     }

@@ -130,7 +130,7 @@ fn a_pair_shares_its_mark_and_its_page_and_a_draft_gets_no_mark() {
 fn the_folder_of_a_moodle_group_reaches_its_members_and_no_number_of_theirs_is_on_a_page() {
     let files = [("Team Red_3_assignsubmission_file/run.sh", "exit")];
     for groups in [
-        "Team Red,Anna Berg,Zoë Li",
+        "Team Red,Anna Berg,Zoë Li,Zoe\u{308} Li",
         "Pairs\nName\tGroup\nanna berg\tTeam Red\nZoë Li\tTeam Red\n",
     ] {
         let says = ["2 of 4 rows", "not handed in: Participant 3"];

@@ -12,6 +12,7 @@ use std::path::{Path, PathBuf};
 
 use layout::{Assignment, Layout};
 pub(super) use sheet::{Row, Sheet};
+use unicode_normalization::UnicodeNormalization as _;
 pub(super) use upload::Mark;
 
 use super::names::{Platform, Sender, is_number};
@@ -198,12 +199,12 @@ fn has_lost_zeros(cell: &str, id: &str) -> bool {
     is_number(id) && cell != id && cell == id.trim_start_matches('0')
 }
 
-/// The words of a name, in any order and case.
+/// The words of a name, in any order and case. macOS stores an accent as a character of its own.
 pub(super) fn words(name: &str) -> BTreeSet<String> {
     let words = name.split(|it: char| it.is_whitespace() || it == ',');
     words
         .filter(|it| !it.is_empty())
-        .map(str::to_lowercase)
+        .map(|it| it.to_lowercase().nfc().collect())
         .collect()
 }
 
@@ -218,9 +219,11 @@ fn is_same_name(of_file: &str, listed: &str) -> bool {
             format!("#U{:04x}", u32::from(it))
         }
     };
-    let letters = |text: &str| {
-        text.replace(|it: char| !it.is_alphabetic(), "")
-            .to_lowercase()
+    let letters = |text: &str| -> String {
+        text.to_lowercase()
+            .nfc()
+            .filter(|it| it.is_alphabetic())
+            .collect()
     };
     let is_equal = |one: &str, other: &str| {
         [
