@@ -5,7 +5,7 @@ use std::fmt;
 use crate::Stage;
 use crate::cluster::{Action, Cluster, Record, Setup};
 use crate::engine::Engine;
-use crate::judge::{Evidence, Precautions};
+use crate::judge::{Evidence, Judge, Precautions, Trigger};
 use crate::liveness;
 use crate::report::Report;
 use crate::rule::{Rule, Stop, Verdict, Violation};
@@ -40,6 +40,19 @@ impl Case {
     /// The arguments of `cargo exercise check` that choose this case.
     pub(crate) fn arguments(self) -> String {
         format!("raft.{} --{self}", self.stage().number())
+    }
+
+    fn setup(self, shared: Setup<'_>) -> Setup<'_> {
+        let (size, seed) = match self {
+            Case::Scenario(scenario) => (scenario.size, 0),
+            Case::Seed(_, seed) => (chaos::size(seed), seed),
+        };
+        Setup {
+            stage: self.stage(),
+            size,
+            seed,
+            ..shared
+        }
     }
 
     fn run(self, setup: Setup<'_>, story: Option<Story>) -> (Simulation<'_>, Verdict) {
@@ -94,6 +107,7 @@ impl<'a> Examiner<'a> {
             timeout: 0,
             precautions: Precautions::Enforced,
             evidence: Evidence::Messages,
+            diagnosis: None,
         };
         let setup = liveness::choose_evidence(setup).and_then(|evidence| {
             let setup = Setup { evidence, ..setup };
@@ -109,17 +123,8 @@ impl<'a> Examiner<'a> {
     /// Runs `case`. Returns a report if it fails, or if the full run is wanted.
     /// `before_telling` is called just before the run that the report shows.
     pub(crate) fn examine(&self, case: Case, before_telling: impl Fn()) -> Option<Report> {
-        let (size, seed) = match case {
-            Case::Scenario(scenario) => (scenario.size, 0),
-            Case::Seed(_, seed) => (chaos::size(seed), seed),
-        };
-        let setup = match &self.setup {
-            Ok(shared) => Setup {
-                stage: case.stage(),
-                size,
-                seed,
-                ..*shared
-            },
+        let mut setup = match &self.setup {
+            Ok(shared) => case.setup(*shared),
             Err(stop) => return violation(Err(stop.clone())).map(Report::without_run),
         };
         let tell = |setup, detail| {
@@ -128,7 +133,15 @@ impl<'a> Examiner<'a> {
             Report::new(&simulation, violation(verdict), detail, None)
         };
         match self.presentation {
-            Presentation::Full => return Some(tell(setup, Detail::Full)),
+            Presentation::Full => {
+                // A call that ends the process is avoided only in the first run.
+                if setup.engine.fatal.is_none()
+                    && let (simulation, Err(Stop::Broken(_))) = case.run(setup, None)
+                {
+                    setup.diagnosis = diagnose(&simulation.cluster.judge, setup);
+                }
+                return Some(tell(setup, Detail::Full));
+            }
             Presentation::AsItHappened => {
                 return Some(tell(setup, Detail::Short)).filter(|it| it.violation.is_some());
             }
@@ -137,7 +150,7 @@ impl<'a> Examiner<'a> {
         let (mut simulation, verdict) = case.run(setup, None);
         let found = violation(verdict);
         // Running everything twice would double the time, and a sample is enough.
-        if (found.is_some() || seed % 20 == 0)
+        if (found.is_some() || setup.seed % 20 == 0)
             && let Some(difference) = difference(
                 &simulation.cluster.records,
                 &case.run(setup, None).0.cluster.records,
@@ -146,6 +159,12 @@ impl<'a> Examiner<'a> {
             return Some(Report::without_run(difference));
         }
         let mut found = found?;
+        setup.diagnosis = diagnose(&simulation.cluster.judge, setup);
+        if setup.diagnosis.is_some()
+            && let (shorter, Err(Stop::Broken(truncation))) = case.run(setup, None)
+        {
+            (simulation, found) = (shorter, *truncation);
+        }
         if matches!(found.rule, Rule::Flood | Rule::Redirects) {
             return Some(tell(setup, Detail::Short));
         }
@@ -183,6 +202,26 @@ impl<'a> Examiner<'a> {
             None => tell(setup, Detail::Short).or_violation(found),
         })
     }
+}
+
+/// Returns the trigger of the first truncation that `judge` suspects in a failed run, among those
+/// that their scenarios confirm. A wrong vote or write leaves the same signs as a truncation, but
+/// those scenarios judge neither.
+fn diagnose(judge: &Judge, setup: Setup<'_>) -> Option<Trigger> {
+    let mut tried = Vec::new();
+    for trigger in judge.suspected_triggers() {
+        if tried.contains(&trigger) {
+            continue;
+        }
+        tried.push(trigger);
+        let case = Case::named(trigger.scenario()).expect("each trigger has a scenario");
+        let (simulation, verdict) = case.run(case.setup(setup), None);
+        let mut suspected = simulation.cluster.judge.suspected_triggers();
+        if violation(verdict).is_some() && suspected.any(|it| it == trigger) {
+            return Some(trigger);
+        }
+    }
+    None
 }
 
 fn violation(verdict: Verdict) -> Option<Violation> {

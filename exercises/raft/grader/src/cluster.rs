@@ -12,7 +12,7 @@ use course_api::{Millis, Node, NodeId};
 
 use crate::Stage;
 use crate::engine::Engine;
-use crate::judge::{Evidence, Judge, Precautions, Request};
+use crate::judge::{Evidence, Judge, Precautions, Request, Trigger};
 use crate::message::Message;
 use crate::nodes::PerNode;
 use crate::random::mix;
@@ -35,6 +35,8 @@ pub(crate) struct Setup<'a> {
     pub(crate) timeout: Millis,
     pub(crate) precautions: Precautions,
     pub(crate) evidence: Evidence,
+    /// The kind of request after which the engine is known to delete entries wrongly.
+    pub(crate) diagnosis: Option<Trigger>,
 }
 
 /// One event on one node.
@@ -113,7 +115,13 @@ impl<'a> Cluster<'a> {
     pub(crate) fn new(setup: Setup<'a>) -> Self {
         Cluster {
             setup,
-            judge: Judge::new(setup.stage, setup.size, setup.precautions, setup.evidence),
+            judge: Judge::new(
+                setup.stage,
+                setup.size,
+                setup.precautions,
+                setup.evidence,
+                setup.diagnosis,
+            ),
             sent: Vec::new(),
             records: Vec::new(),
             story: None,

@@ -15,6 +15,7 @@ mod persistence;
 mod replication;
 mod timers;
 mod tree;
+mod truncation;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
@@ -32,6 +33,8 @@ use replication::Leadership;
 use timers::Timers;
 pub(crate) use tree::Position;
 use tree::Tree;
+use truncation::Suspect;
+pub(crate) use truncation::{Trigger, Truncation};
 
 use crate::Stage;
 use crate::message::{MAX_KIND, Message, is_valid_kind};
@@ -107,6 +110,7 @@ pub(crate) struct View {
     /// The previous and the last entry of each request that came too early to fit its log. It may
     /// keep such a request until the gap is filled.
     early: BTreeSet<(Position, Position)>,
+    suspects: Vec<Suspect>,
     timers: Timers,
 }
 
@@ -117,6 +121,10 @@ pub(crate) struct Judge {
     precautions: Precautions,
     /// The broken precautions, if they are only noted.
     pub(crate) warnings: Vec<(Millis, Violation)>,
+    /// A suspected truncation with this trigger ends the run.
+    diagnosis: Option<Trigger>,
+    /// The suspected truncations, oldest first.
+    truncations: Vec<Truncation>,
     pub(crate) now: Millis,
     pub(crate) nodes: PerNode<View>,
     pub(crate) clients: Clients,
@@ -140,6 +148,7 @@ impl Judge {
         size: u64,
         precautions: Precautions,
         evidence: Evidence,
+        diagnosis: Option<Trigger>,
     ) -> Self {
         Judge {
             stage: match evidence {
@@ -149,6 +158,8 @@ impl Judge {
             evidence,
             precautions,
             warnings: Vec::new(),
+            diagnosis,
+            truncations: Vec::new(),
             now: 0,
             nodes: PerNode::new(size),
             clients: Clients::default(),
@@ -170,6 +181,7 @@ impl Judge {
         }
         self.handling = Some(Rc::clone(message));
         self.term_arrived(to, message);
+        self.note_suspect(to, message);
         match &**message {
             Message::RequestVote(request) => self.vote_requested(from, to, request),
             Message::RequestVoteResponse(response) => self.vote_arrived(from, to, response),
@@ -240,6 +252,7 @@ impl Judge {
                 .role()
                 .map_or(Ok(()), |role| self.declares(from, term, role));
         }
+        self.trace_sent(from, to, message)?;
         match message {
             Message::RequestVote(request) => self.campaigns(from, request)?,
             Message::RequestVoteResponse(response) if response.vote_granted => {

@@ -57,6 +57,7 @@ impl Judge {
         } else {
             view.promised
         };
+        let was_complete = view.certain.is_on(&view.disk);
         if let Err(error) = write.clone().apply_to(&mut view.disk) {
             let mistake = "The index is that of the first entry to be saved, counted from 1. \
                            Every earlier change of the log must have been saved too.";
@@ -65,6 +66,11 @@ impl Judge {
                 .mistake(mistake)
                 .stop();
         }
+        let log = view.certain;
+        if was_complete && !log.is_on(&view.disk) {
+            self.trace_missing(node, log, "removes it from its disk")?;
+        }
+        let view = &self.nodes[node];
         let disk = &view.disk;
         let has_voted = vote.is_some() && self.votes.get(&(term, node)) == vote.as_ref();
         if disk.current_term < term

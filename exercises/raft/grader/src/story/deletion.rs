@@ -2,12 +2,14 @@
 //!
 //! Before stage 4 there are no writes to watch, so a deletion shows only in a later message.
 
+use std::rc::Rc;
+
 use course_api::{Index, NodeId};
 
 use super::{Clue, Story};
 use crate::Stage;
 use crate::cluster::Envelope;
-use crate::judge::Judge;
+use crate::judge::{Judge, Trigger, Truncation};
 use crate::message::Message;
 use crate::rule::Rule;
 
@@ -23,11 +25,12 @@ impl Story {
         sent: &[Envelope],
     ) {
         let now = self.lines.len() - 1;
-        let deletion = match (rule, message) {
-            (Rule::KeepEntries, Message::AppendEntriesResponse(_)) => {
+        let deletion = match (judge.diagnosed_truncation(), rule, message) {
+            (Some(truncation), ..) => self.blame_suspect(truncation, sent),
+            (_, Rule::KeepEntries, Message::AppendEntriesResponse(_)) => {
                 self.blame_short_request(node, sent)
             }
-            (Rule::LeaderAppendOnly, Message::AppendEntries(request)) => {
+            (_, Rule::LeaderAppendOnly, Message::AppendEntries(request)) => {
                 let named = (request.prev_log_index + 1..).zip(&request.entries);
                 let (first, terms) = judge.log_of(node);
                 let mut replaced = named.filter(|(index, entry)| {
@@ -42,6 +45,25 @@ impl Story {
         if let Some((line, index)) = deletion.filter(|_| judge.stage < Stage::Persistence) {
             self.strike_out(node, line, index);
         }
+    }
+
+    /// Marks the request behind `truncation`. Returns its line, and the index of the missing entry.
+    fn blame_suspect(
+        &mut self,
+        truncation: &Truncation,
+        sent: &[Envelope],
+    ) -> Option<(usize, Index)> {
+        let Truncation { suspect, missing } = truncation;
+        let request = sent
+            .iter()
+            .find(|it| Rc::ptr_eq(&it.message, &suspect.request))?;
+        let kind = match suspect.trigger {
+            Trigger::Mismatch => "does not match its log",
+            Trigger::OlderTerm => "begins at an entry of an earlier term",
+        };
+        let fault = format!("handles a request that {kind}, and afterwards lacks {missing}");
+        self.clue = Clue::receiver_of(request, &fault);
+        Some((self.arrival_of(request)?, missing.index))
     }
 
     /// `node` has refused a request for lack of an entry. Looks for the request that cut its log,
