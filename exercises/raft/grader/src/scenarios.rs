@@ -253,7 +253,39 @@ fn diverging_logs(sim: &mut Sim<'_>) -> Verdict {
     // A new leader begins at the end of its log, where n1 has an entry of another term.
     sim.lead(3, &[2, 3])?;
     sim.connect(&[&[1, 3]]);
-    sim.settle()
+    sim.settle()?;
+    sim.finish(&[1, 2, 3])?;
+    // The log of n2 is too short, conflicts at the previous entry, or conflicts with a new one.
+    for (on_leader, on_follower) in [(3, 1), (1, 2), (0, 1)] {
+        sim.start_over(0)?;
+        interrupt_repair(sim, on_leader, on_follower)?;
+    }
+    Ok(())
+}
+
+/// n2 has an entry that it does not know to be committed. After it, n1 and n2 have `on_leader` and
+/// `on_follower` commands of their own. n1 begins to repair the log of n2, which must keep the entry.
+fn interrupt_repair(sim: &mut Sim<'_>, on_leader: usize, on_follower: usize) -> Verdict {
+    sim.lead(1, &[1, 2, 3])?;
+    sim.connect(&[&[1, 2]]);
+    let write = sim.append(None, "x");
+    sim.call(1, &write)?;
+    for (node, count, successor) in [(1, on_leader, 2), (2, on_follower, 1)] {
+        sim.connect(&[]);
+        sim.write(node, count)?;
+        sim.elect(successor, &[successor, 3])?;
+    }
+    // A heartbeat that matches would tell n2 of the commit, so the new entry comes first.
+    sim.connect(&[]);
+    let write = sim.append(None, "x");
+    sim.send(1, &write)?;
+    sim.drain()?;
+    // The responses are lost, because a complete repair would bring a deleted entry back.
+    sim.cut.remove(&(1, 2));
+    sim.settle()?;
+    // Only a leader has to show its log.
+    sim.lead(2, &[2, 3])?;
+    sim.write(2, 1)
 }
 
 fn late_requests(sim: &mut Sim<'_>) -> Verdict {
@@ -261,12 +293,49 @@ fn late_requests(sim: &mut Sim<'_>) -> Verdict {
     sim.write(1, 1)?;
     sim.connect(&[&[1, 2]]);
     sim.write(1, 2)?;
+    repeat_append_requests(sim, 1)?;
+    sim.finish(&[1, 2, 3])?;
+    sim.start_over(0)?;
+    send_older_entry(sim)?;
+    sim.write(3, 2)?;
+    repeat_append_requests(sim, 3)?;
+    // An engine may protect its committed entries, so this time n2 learns of no commit.
+    sim.start_over(0)?;
+    send_older_entry(sim)?;
+    let first = sim
+        .cluster
+        .sent
+        .iter()
+        .rposition(|it| it.to == 2 && it.is_delivered);
+    sim.cut.insert((2, 3));
+    sim.write(3, 2)?;
+    sim.connect(&[]);
+    first.map_or(Ok(()), |place| sim.deliver(place))?;
+    sim.lead(2, &[1, 2])?;
+    sim.write(2, 1)
+}
+
+/// Returns at the moment n2 has accepted, from the leader n3, an entry of an earlier term.
+fn send_older_entry(sim: &mut Sim<'_>) -> Verdict {
+    sim.lead(1, &[1, 2, 3])?;
+    sim.connect(&[&[1, 3]]);
+    sim.cut.insert((3, 1));
+    sim.write(1, 1)?;
+    let old = sim.view(3).log;
+    sim.elect(3, &[2, 3])?;
+    sim.run_until(4 * sim.timeout(), |it| it.view(2).log >= old)
+        .map(drop)
+}
+
+/// Delivers to n2 again every `AppendEntries` that `leader` has sent it.
+fn repeat_append_requests(sim: &mut Sim<'_>, leader: NodeId) -> Verdict {
     let end = sim.now;
     sim.connect(&[]);
     sim.settle()?;
     // Each old request is followed by a new one, which needs all entries to be there still.
-    let to_follower =
-        |it: &Envelope| it.to == 2 && matches!(*it.message, Message::AppendEntries(_));
+    let to_follower = |it: &Envelope| {
+        (it.origin.from, it.to) == (leader, 2) && matches!(*it.message, Message::AppendEntries(_))
+    };
     let newest = sim.cluster.sent.iter().rposition(to_follower);
     for place in 0..sim.cluster.sent.len() {
         if to_follower(&sim.cluster.sent[place]) && sim.cluster.sent[place].time < end {

@@ -1,6 +1,6 @@
 //! The advice for wrong engines in each language.
 
-use super::{FIRST, GO, Project, edited, python_leader_does};
+use super::{FIRST, GO, PYTHON, Project, edited, python_leader_does};
 
 const OWN_RANDOMNESS: &str =
     "import random; self.io.save_term_and_vote(random.getrandbits(50), None)";
@@ -62,5 +62,32 @@ fn advice_for_go_has_the_names_of_its_starter() {
             &edited(GO, line, &format!("{code}; r.broadcast()")),
         );
         project.expect("check raft.1 --scenario two-candidates", 1, &says);
+    }
+}
+
+#[test]
+fn a_wrong_deletion_is_blamed_in_a_scenario_and_in_a_seed() {
+    let Some(project) = Project::python() else {
+        return;
+    };
+    let cut = "del self.log[self.position(self.commit_index + 1) :]; hint = min(";
+    for (engine, cases, advice) in [
+        (
+            edited(PYTHON, "hint = min(", cut),
+            ["raft.2 --scenario diverging-logs", "raft.3 --seed 3"],
+            "everything after commit_index",
+        ),
+        (
+            edited(PYTHON, "offset, entry.term)", "offset, self.current_term)"),
+            ["raft.2 --scenario late-requests", "raft.3 --seed 1"],
+            "conflict with the term of the request",
+        ),
+    ] {
+        project.write("raft.py", &engine);
+        for case in cases {
+            let says = ["Rule: Only conflicts are deleted", advice];
+            project.expect(&format!("check {case}"), 1, &says);
+            project.expect(&format!("check {case} --full"), 1, &says);
+        }
     }
 }
