@@ -145,7 +145,7 @@ impl Connection {
     fn missing_answer(&self, printed: Option<String>) -> Fault {
         self.shared.pending.store(0, Ordering::Relaxed);
         match printed {
-            _ if !self.is_late() => Fault::Exit(self.await_exit(EXIT_TIMEOUT)),
+            _ if !self.is_late() => exit_during(self.exchanges, self.await_exit(EXIT_TIMEOUT)),
             _ if !self.line.is_empty() => Fault::NoLineBreak,
             Some(text) => Fault::StrayOutput(text),
             None => Fault::Silence,
@@ -198,6 +198,14 @@ impl Shared {
     }
 }
 
+/// The fault of a program that ends during the exchange with this number.
+fn exit_during(exchange: u64, status: Option<ExitStatus>) -> Fault {
+    match exchange {
+        1 => Fault::EarlyExit(status),
+        _ => Fault::Exit(status),
+    }
+}
+
 fn watch(shared: &Weak<Shared>, pid: u32) {
     while let Some(shared) = shared.upgrade() {
         let exchange = shared.pending.load(Ordering::Relaxed);
@@ -210,7 +218,7 @@ fn watch(shared: &Weak<Shared>, pid: u32) {
                 // A process that the program left behind can keep the output open.
                 let status = lock(&shared.child).try_wait().ok().flatten();
                 if status.is_some() {
-                    shared.fail(Fault::Exit(status));
+                    shared.fail(exit_during(exchange, status));
                 }
                 // Most programs flush when they exit, which shows the reader what was wrong.
                 drop(shared.input.try_lock().map(|mut input| input.take()));

@@ -24,6 +24,8 @@ pub enum Fault {
     Exception(String),
     /// The program has ended, or, without a status, has closed its input or output.
     Exit(Option<ExitStatus>),
+    /// The program has ended, or closed its input or output, before its greeting.
+    EarlyExit(Option<ExitStatus>),
     /// The program computes for too long.
     EndlessLoop,
     /// The machine has not let the program run, which says nothing about the engine.
@@ -64,8 +66,15 @@ impl Fault {
         match self {
             Fault::Exception(_) => "The grader can find a short run with this error.",
             Fault::Exit(_) => {
-                "A crash, a call of exit, or a program that does not compile or cannot be found. \
-                 It must keep reading calls until its input ends."
+                "A crash, or a call of exit. The program must keep reading calls until its input ends."
+            }
+            Fault::EarlyExit(Some(status)) if status.success() => {
+                "The program ends without a greeting. Check that the command runs the right file, \
+                 and that the file calls the starter's `serve` (`Serve` in Go)."
+            }
+            Fault::EarlyExit(_) => {
+                "The engine fails before it has started. Fix the error that the compiler, the \
+                 interpreter or the shell has printed."
             }
             Fault::EndlessLoop => {
                 "An endless loop. Look for a loop whose condition does not change, such as one \
@@ -109,8 +118,12 @@ impl fmt::Display for Fault {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Fault::Exception(error) => write!(f, "fails: {error}"),
-            Fault::Exit(Some(status)) => write!(f, "exits without an answer ({status})"),
-            Fault::Exit(None) => f.write_str("closes standard input or output"),
+            Fault::Exit(Some(status)) | Fault::EarlyExit(Some(status)) => {
+                write!(f, "exits without an answer ({status})")
+            }
+            Fault::Exit(None) | Fault::EarlyExit(None) => {
+                f.write_str("closes standard input or output")
+            }
             Fault::EndlessLoop => f.write_str("keeps computing and does not answer"),
             Fault::Starved => f.write_str("gets no processor time"),
             Fault::OutOfMemory => f.write_str("runs out of memory"),
