@@ -9,9 +9,9 @@ import sys
 import traceback
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
-from functools import cached_property, lru_cache
+from functools import cache, cached_property, lru_cache, partial
 from os.path import basename
-from typing import Any, Protocol, get_args
+from typing import Any, Protocol, get_args, get_origin, get_type_hints
 
 
 class _Immutable:
@@ -19,7 +19,7 @@ class _Immutable:
 
     @cached_property
     def _json(self) -> str:
-        return _encode_fields(vars(self))
+        return _encode_fields(type(self), vars(self))
 
 
 # Commands. The result of an operation is the key's value afterwards.
@@ -231,7 +231,10 @@ class Io:
         self._seed = mixed = (self._seed + 0x9E3779B97F4A7C15) % 2**64
         mixed = (mixed ^ mixed >> 30) * 0xBF58476D1CE4E5B9 % 2**64
         mixed = (mixed ^ mixed >> 27) * 0x94D049BB133111EB % 2**64
-        return choices[(mixed ^ mixed >> 31) % len(choices)]
+        try:
+            return choices[(mixed ^ mixed >> 31) % len(choices)]
+        except (TypeError, ZeroDivisionError):
+            raise _type_error("random", "choices", "a range that is not empty", choices) from None
 
     def send(self, to: int, message: Message) -> None:
         """Sends a message to another node."""
@@ -239,7 +242,8 @@ class Io:
 
     def send_custom(self, to: int, message: CustomMessage) -> None:
         """Sends a message of the engine's own kind."""
-        self._output("send_custom", to=to, message=vars(message))
+        is_object = hasattr(message, "kind") and hasattr(message, "__dict__")
+        self._output("send_custom", to=to, message=vars(message) if is_object else message)
 
     def note(self, text: str) -> None:
         """Adds a line of your own to the run that the grader shows. It is never judged."""
@@ -263,8 +267,7 @@ class Io:
 
     def reply(self, command: Command, answer: Value | NotLeader) -> None:
         """Answers the client that sent `command`, if it waits at this node (stage 2)."""
-        content = answer.result if isinstance(answer, Value) else answer.leader
-        self._output("reply", command=command, answer={type(answer).__name__: content})
+        self._output("reply", command=command, answer=answer)
 
     def save_term_and_vote(self, term: int, voted_for: int | None) -> None:
         """Saves the current term and the vote in that term (stage 4)."""
@@ -272,11 +275,11 @@ class Io:
 
     def save_entries(self, first: int, entries: Sequence[Entry]) -> None:
         """Deletes the saved entries from index `first` on, and saves `entries` there (stage 4)."""
-        self._output("save_entries", first=first, entries=list(entries))
+        self._output("save_entries", first=first, entries=_as_list(entries))
 
     def save_snapshot(self, snapshot: Snapshot, log: Sequence[Entry]) -> None:
         """Replaces the saved snapshot, and the saved log with the entries after it (stage 5)."""
-        self._output("save_snapshot", snapshot=snapshot, log=list(log))
+        self._output("save_snapshot", snapshot=snapshot, log=_as_list(log))
 
     def values(self) -> dict[str, str]:
         """Returns a copy of the state machine's contents, for a snapshot (stage 5)."""
@@ -284,18 +287,20 @@ class Io:
 
     def restore(self, snapshot: Snapshot) -> None:
         """Replaces the state machine's contents with those of `snapshot` (stage 5)."""
-        self._values = dict(snapshot.values)
         self._output("restore", snapshot=snapshot)
+        self._values = dict(snapshot.values)
 
     def get(self, key: str) -> str:
         """Returns a value of this node's state machine, which may be out of date (stage 6)."""
+        if isinstance(key, (Command, Get, Put, Append)):
+            raise _type_error("get", "key", "a str", key)
         return self._values.get(key, "")
 
     def _output(self, name: str, **fields: object) -> None:
         if len(self._outputs) > _MAX_OUTPUTS:
             raise RuntimeError(f"more than {_MAX_OUTPUTS} outputs in one call")
         # Encoded at once, because the engine may change the arguments afterwards.
-        self._outputs.append(f'{{"{name}":{_encode_fields(fields)}}}')
+        self._outputs.append(f'{{"{name}":{_encode_fields(name, fields)}}}')
 
 
 class Node(Protocol):
@@ -317,10 +322,11 @@ class Node(Protocol):
 # The rest of this file speaks the protocol of the book's page "The engine protocol".
 
 _MAX_OUTPUTS = 100_000
+_MAX_QUOTED = 60
+_ROLES = ("follower", "pre_candidate", "candidate", "leader")
 _OPERATIONS: dict[str, type[Get | Put | Append]] = {"Get": Get, "Put": Put, "Append": Append}
 _MESSAGES: dict[str, type[Message]] = {kind.__name__: kind for kind in get_args(Message)}
-_TAGGED = {*_MESSAGES.values(), *_OPERATIONS.values()}
-_dumps = json.JSONEncoder().encode
+_quote = json.encoder.encode_basestring_ascii
 _decode = json.JSONDecoder().raw_decode
 
 
@@ -363,7 +369,7 @@ def serve(start: Callable[[Io, int, list[int], Disk], Node]) -> None:
                 case "start":
                     nodes[instance] = start(io, call["id"], call["peers"], _disk(call["disk"]))
         except Exception as exception:
-            error = f',"error":{_encode(_describe(exception))}'
+            error = f',"error":{_quote(_describe(exception))}'
         responses.write(f'{{"outputs":[{",".join(io._outputs)}]{error}}}\n'.encode())
         responses.flush()
 
@@ -373,34 +379,151 @@ def _describe(exception: Exception) -> str:
     places = [
         f"{basename(frame.f_code.co_filename)}:{line}"
         for frame, line in traceback.walk_tb(exception.__traceback__)
-        if frame.f_globals["__name__"] not in (__name__, "functools", "json.encoder")
+        if frame.f_globals["__name__"] not in (__name__, "functools")
     ]
     where = f", at {', called from '.join(reversed(places[-3:]))}" if places else ""
     return f"{type(exception).__name__}: {exception}{where}"
 
 
-def _encode(value: object) -> str:
-    if isinstance(value, _Immutable):
-        return value._json
-    if type(value) in _TAGGED:
-        return f'{{"{type(value).__name__}":{_encode_fields(vars(value))}}}'
-    if isinstance(value, (list, tuple)):
-        return f"[{','.join(map(_encode, value))}]"
-    if isinstance(value, bool):
-        return "true" if value else "false"
-    if isinstance(value, dict):
-        pairs = [f"{_dumps(str(key))}:{_encode(item)}" for key, item in value.items()]
-        return f"{{{','.join(pairs)}}}"
-    if isinstance(value, Snapshot):
-        return _encode_fields(vars(value))
-    return "null" if value is None else _dumps(value)
+def _as_list(values: Any) -> object:
+    """Leaves a value that is not iterable for `_encode_fields` to reject."""
+    is_iterable = hasattr(type(values), "__iter__") or hasattr(type(values), "__getitem__")
+    return list(values) if is_iterable else values
 
 
-def _encode_fields(fields: dict[str, object]) -> str:
+# Values are encoded by their annotations. The host would reject a wrong type too, but only an
+# exception has the engine's line. Whatever the host can read is accepted, such as a tuple or a dict
+# in place of an `Entry`. An `owner` is a class, or the name of a method of `Io`.
+
+# Returns JSON, or "" if the value has the wrong type.
+_Encoder = Callable[[Any], str]
+# A copy, because an engine may wrap these methods to trace its calls.
+_IO_METHODS = dict(vars(Io))
+
+
+def _encode_fields(owner: type | str, fields: dict[str, Any]) -> str:
     text = ""
-    for name, value in fields.items():
-        text += f',"{name}":{value if type(value) is int else _encode(value)}'
+    for name, expected, encode in _layout(owner):
+        value = fields.get(name)
+        # Most fields are plain numbers, and this saves a call for each.
+        if encode is _encode_number and type(value) is int and 0 <= value < 2**64:
+            text += f',"{name}":{value}'
+        elif encoded := encode(value):
+            text += f',"{name}":{encoded}'
+        else:
+            raise _type_error(owner, name, expected, value)
     return f"{{{text[1:]}}}"
+
+
+def _type_error(owner: type | str, name: str, expected: str, value: object) -> TypeError:
+    place = f"io.{owner}" if isinstance(owner, str) else owner.__name__
+    found = f"the class {value.__name__} itself" if isinstance(value, type) else repr(value)
+    if len(found) > _MAX_QUOTED:
+        found = f"{found[:_MAX_QUOTED]}..."
+    return TypeError(f"`{name}` of {place} must be {expected}, but is {found}")
+
+
+@cache
+def _layout(owner: type | str) -> list[tuple[str, str, _Encoder]]:
+    """Returns the name of each field or argument, what it must be, and its encoder."""
+    if isinstance(owner, str):
+        hints = get_type_hints(_IO_METHODS[owner])
+    else:
+        # The annotations of an engine's subclass are not part of the protocol.
+        base = next((it for it in owner.__mro__ if _Immutable in it.__bases__), owner)
+        hints = get_type_hints(base)
+    fields = {name: _encoder(hint) for name, hint in hints.items() if name != "return"}
+    if owner is CustomMessage:
+        fields["role"] = f"one of {_ROLES}", lambda it: _quote(it) if it in _ROLES else ""
+    return [(name, *it) for name, it in fields.items()]
+
+
+def _encoder(hint: Any) -> tuple[str, _Encoder]:
+    """Returns the description of a type, and its encoder."""
+    parts = get_args(hint)
+    if hint is int:
+        return "an int that is not negative", _encode_number
+    if hint is bool:
+        return "a bool", lambda it: "true" if it is True else "false" if it is False else ""
+    if hint is str:
+        return "a str", lambda it: _quote(it) if isinstance(it, str) else ""
+    if not parts:
+        return f"an instance of {hint.__name__}", partial(_encode_record, hint)
+    if get_origin(hint) in (list, Sequence):
+        return "a list of Entry", _encode_entries
+    if get_origin(hint) is dict:
+        key, item = parts
+        expected = f"a dict from {key.__name__} to {item.__name__}"
+        return expected, partial(_encode_dict, key, _encoder(item)[1])
+    if type(None) in parts:
+        expected, encode = _encoder(parts[0])
+        return f"None or {expected}", lambda it: "null" if it is None else encode(it)
+    if Value in parts:
+        return "Value(result) or NotLeader(leader)", _encode_answer
+    if hint == Message:
+        return "one of the course's messages", _encode
+    return "a Get, a Put or an Append", partial(_encode_variant, frozenset(parts))
+
+
+def _encode_number(value: object) -> str:
+    if isinstance(value, int) and not isinstance(value, bool) and 0 <= value < 2**64:
+        return str(int(value))
+    return ""
+
+
+def _encode_record(kind: type, value: Any) -> str:
+    if isinstance(value, kind):
+        return value._json if isinstance(value, _Immutable) else _encode_fields(kind, vars(value))
+    names = [name for name, _, _ in _layout(kind)]
+    if isinstance(value, (list, tuple)) and len(value) == len(names):
+        return _encode_fields(kind, dict(zip(names, value, strict=True)))
+    # In an entry, a misspelt "command" would make a no-op.
+    if isinstance(value, dict) and (kind is not Entry or value.keys() <= set(names)):
+        return _encode_fields(kind, value)
+    return ""
+
+
+def _encode_entries(value: object) -> str:
+    if not isinstance(value, (list, tuple)):
+        return ""
+    items = [it._json if type(it) is Entry else _encode_record(Entry, it) for it in value]
+    return f"[{','.join(items)}]" if all(items) else ""
+
+
+def _encode_dict(key_type: type, encode: _Encoder, value: object) -> str:
+    if not isinstance(value, dict):
+        return ""
+    text = ""
+    for key, item in value.items():
+        name, encoded = str(key), encode(item)
+        if not encoded or (key_type is int and not name.isdigit()):
+            return ""
+        text += f",{_quote(name)}:{encoded}"
+    return f"{{{text[1:]}}}"
+
+
+def _encode_variant(kinds: frozenset[type], value: Any) -> str:
+    if type(value) in kinds:
+        return f'{{"{type(value).__name__}":{_encode_fields(type(value), vars(value))}}}'
+    for kind in kinds:
+        if isinstance(value, dict) and list(value) == [kind.__name__]:
+            fields = _encode_record(kind, value[kind.__name__])
+            return fields and f'{{"{kind.__name__}":{fields}}}'
+    return ""
+
+
+# The inverse of `_message`. An engine that wraps messages in custom ones may use both.
+_encode = partial(_encode_variant, frozenset(get_args(Message)))
+
+
+def _encode_answer(answer: Any) -> str:
+    kind = Value if isinstance(answer, Value) else NotLeader
+    if type(answer).__name__ != kind.__name__:
+        return ""
+    [(name, expected, encode)] = _layout(kind)
+    if content := encode(getattr(answer, name)):
+        return f'{{"{kind.__name__}":{content}}}'
+    raise _type_error(kind, name, expected, getattr(answer, name))
 
 
 def _command(data: dict[str, Any]) -> Command:

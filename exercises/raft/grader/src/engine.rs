@@ -225,11 +225,17 @@ fn failure(what: &str, error: &str) -> Violation {
 fn mistake_behind(panic: &str) -> Option<&'static str> {
     if panic.contains("outputs in one call") {
         Some("An endless loop that sends, saves or applies something.")
+    } else if panic.starts_with("TypeError: `") {
+        Some(
+            "Check the order of the arguments, and that each class or method is called with `()`. \
+             A wrong field may have been set earlier, where its object was created.",
+        )
     } else if panic.contains("RecursionError") {
         Some(RECURSION)
     } else if panic.contains("NameError: name") {
         Some("The name is misspelt, lacks `self.`, or is missing from the imports.")
     } else if panic.contains("'str' object has no attribute 'leader'") {
+        // Only an older course.py fails in this way.
         Some("io.reply takes Value(result) or NotLeader(leader), not the bare result.")
     } else if panic.contains("'NoneType' object") {
         Some(

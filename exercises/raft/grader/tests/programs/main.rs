@@ -6,6 +6,7 @@ mod advice;
 mod aid;
 mod custom_messages;
 mod reports;
+mod slips;
 
 use std::fs::{self, File};
 use std::io::Write as _;
