@@ -34,10 +34,16 @@ pub(crate) struct Pages {
 }
 
 impl Pages {
+    pub(crate) fn new(out: &Path) -> Self {
+        Pages {
+            folder: out.join(FOLDER),
+            names: BTreeSet::new(),
+        }
+    }
+
     /// Removes the pages of an earlier run, which would be handed back with the new ones.
-    pub(crate) fn open(out: &Path) -> Result<Self, Failure> {
-        let folder = out.join(FOLDER);
-        for entry in fs::read_dir(&folder).into_iter().flatten().flatten() {
+    fn clear(&self) -> Result<(), Failure> {
+        for entry in fs::read_dir(&self.folder).into_iter().flatten().flatten() {
             let path = entry.path();
             if path.to_string_lossy().ends_with(SUFFIX)
                 && fs::read_to_string(&path).is_ok_and(|it| it.ends_with(page::SIGNATURE))
@@ -45,12 +51,15 @@ impl Pages {
                 fs::remove_file(&path).map_err(|error| Failure::file("delete", &path, &error))?;
             }
         }
-        let names = BTreeSet::new();
-        Ok(Pages { folder, names })
+        Ok(())
     }
 
     /// Writes a page under a new name that begins with `address`.
     pub(crate) fn write(&mut self, address: &str, page: &str) -> Result<(), Failure> {
+        // The earlier pages stay as long as the earlier scores do.
+        if self.names.is_empty() {
+            self.clear()?;
+        }
         let safe = address.replace(
             |it: char| it.is_control() || "/\\:*?\"<>|".contains(it),
             "-",

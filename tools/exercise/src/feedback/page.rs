@@ -144,7 +144,7 @@ fn listings(tasks: &[TaskScore]) -> String {
     let mut html = String::new();
     for (file, code) in files.collect::<BTreeSet<_>>() {
         if html.is_empty() {
-            html += "<h2>The code that was graded</h2>\n";
+            html += "<h2>The files named above</h2>\n";
         }
         let _ = write!(
             html,

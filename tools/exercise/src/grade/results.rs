@@ -55,6 +55,11 @@ pub(super) fn prepare(all: &mut Submissions<'_>, options: &GradeOptions) -> Resu
             table::shown(&first.id)
         )));
     }
+    if all.students.iter().any(is_of_group) {
+        let note = "Moodle may take a group's number for a participant's. When you upload the \
+                    feedback, check its recipients";
+        all.notes.push(note.to_owned());
+    }
     for student in &all.students {
         let is_shared = || {
             all.students
@@ -127,7 +132,7 @@ pub(super) fn grade_class<'a>(
     }
     let began = Instant::now();
     let mut written = Vec::new();
-    let mut pages = feedback::Pages::open(out)?;
+    let mut pages = feedback::Pages::new(out);
     // There may be several versions.
     let best = Cell::new(0);
     let interim = |tasks| {
@@ -210,7 +215,6 @@ fn hand_back(
     let who: Vec<_> = members.iter().map(|it| it.name.as_str()).collect();
     let page = feedback::page(&who, points.as_deref(), score, options)?;
     // Where groups submit, Moodle would take a member's number for that of another group.
-    let is_of_group = |it: &Student<'_>| it.row.is_none() && it.address.ends_with(names::MOODLE);
     for member in members {
         let is_covered = !is_of_group(member) && members.iter().any(is_of_group);
         pages.write(
@@ -223,6 +227,11 @@ fn hand_back(
         )?;
     }
     Ok(())
+}
+
+/// Whether Moodle has named this submission after a group.
+fn is_of_group(student: &Student<'_>) -> bool {
+    student.row.is_none() && student.address.ends_with(names::MOODLE)
 }
 
 fn mark(members: &[Student<'_>], score: &Score, options: &GradeOptions) -> Mark {
