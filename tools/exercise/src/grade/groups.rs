@@ -142,6 +142,13 @@ pub(super) fn share(members: &[Student<'_>], scores: &mut [Score]) {
         }
     }
     for score in scores {
+        let mut pairs = score.tasks.iter().zip(&best);
+        if pairs.any(|(own, best)| own.file.is_some() && own.held != best.held) {
+            let own = score.total();
+            score.notes.push(format!(
+                "a partner's submission counts. Their own files have {own}"
+            ));
+        }
         score.set_tasks(best.clone());
     }
 }
