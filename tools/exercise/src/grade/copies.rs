@@ -96,6 +96,10 @@ pub(super) fn note(students: &mut [Student<'_>], is_compared: impl Fn(&Answer<'_
     }
 }
 
+pub(super) fn is_short(answer: &Answer<'_>) -> bool {
+    of_answer(answer).len() < TELLING
+}
+
 fn of_answer(answer: &Answer<'_>) -> String {
     let text = answer.text.as_deref().unwrap_or_default();
     match answer.form {

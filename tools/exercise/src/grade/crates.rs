@@ -121,10 +121,9 @@ impl Class<'_> {
         // Students type the book's program, so the same code is suspect only beside their own.
         let is_ours =
             |it: &Found| Crate::read(&it.folder).is_ok_and(|it| it.is_copy_of(&self.runner.book));
-        if crates
-            .iter()
-            .any(|it| it.has_usual_name == has_usual && !is_ours(it))
-        {
+        if crates.iter().any(|it| {
+            it.has_usual_name == has_usual && !is_ours(it) && !versions::is_discarded(&it.main)
+        }) {
             let spare = crates.extract_if(.., |it| is_ours(it));
             notes.extend(spare.map(|it| versions::not_counted(&it.main)));
         }

@@ -100,14 +100,24 @@ pub(super) fn recognize(
         let wanted = it.file_name().unwrap_or_default();
         wanted == name || wanted.eq_ignore_ascii_case(&plain)
     };
-    let named = named.iter().filter(|it| is_called(it));
-    let mut forms: Vec<_> = named.cloned().map(Form::Named).take(1).collect();
+    let called = named.iter().filter(|it| is_called(it));
+    let mut forms: Vec<_> = called.cloned().map(Form::Named).take(1).collect();
     if is_called(Path::new(SCRIPT)) {
         forms.push(Form::Script);
     }
     let extension = Path::new(&plain).extension();
     let is_its = |it: &&Language| Path::new(it.file).extension() == extension;
     let Some(language) = LANGUAGES.iter().find(is_its) else {
+        // `raft_final.js` can take the place of `raft.js`, unless it is only a module.
+        let is_variant = |it: &&PathBuf| {
+            let stem = it.file_stem().unwrap_or_default().to_string_lossy();
+            forms.is_empty()
+                && it.extension() == extension
+                && plain.contains(&*stem)
+                && speaks(text)
+        };
+        let variant = named.iter().find(is_variant);
+        forms.extend(variant.cloned().map(Form::Named));
         return (forms, Likeness::Neither);
     };
     let code = |text| copies::essence(language.file, text);
@@ -123,7 +133,7 @@ pub(super) fn recognize(
         let is_in_crate = || it.with_file_name("..").join("stages").is_dir();
         it.file_stem().is_some_and(|stem| stem == "solution")
             && it.with_file_name(language.file).is_file()
-            && (likeness == Likeness::Solution || is_in_crate())
+            && is_in_crate()
     });
     if is_shipped {
         forms.retain(|it| matches!(it, Form::Named(named) if path.ends_with(named) && !named.ends_with(language.file)));

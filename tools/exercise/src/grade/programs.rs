@@ -260,11 +260,11 @@ impl Programs<'_> {
     ) -> Result<Graded, Failure> {
         let program = self.grader.with_command(&way.command);
         // The engine's own file tells whether it is a copy, which a script does not.
-        let answer = ways
-            .last()
-            .filter(|it| it.folder.starts_with(&way.folder))
-            .unwrap_or(way)
-            .answer;
+        let inside = ways.iter().filter(|it| it.folder.starts_with(&way.folder));
+        let answer = inside
+            .filter_map(|it| it.answer)
+            .rfind(|it| it.form.is_code())
+            .or(way.answer);
         let copied =
             answer.and_then(|it| copies::stage_of(it.form.language()?, it.text.as_ref().ok()?));
         let (copy, folder) = (Rc::clone(&project.folder), way.folder.clone());

@@ -9,9 +9,9 @@ use catalogue::FOLDER;
 use super::engines::{self, Form};
 use super::handed_in::Student;
 use super::known::Likeness;
-use super::names;
 use super::scores::TaskScore;
-use super::search::{Answer, listed};
+use super::search::{Answer, listed, read_answer};
+use super::{copies, names};
 
 /// The maximum number of versions that are graded for one task.
 const MAX_VERSIONS: usize = 5;
@@ -32,17 +32,29 @@ impl<'a> Version<'a> {
 
 /// Gives the student the versions among `all`, the files that answer one task.
 pub(super) fn keep<'a>(mut all: Vec<Answer<'a>>, student: &mut Student<'a>) {
+    let mut other_code = student
+        .code
+        .iter()
+        .filter(|path| all.iter().all(|it| it.path != **path));
+    let has_other_engine = all.iter().any(|it| it.task.is_stage())
+        && other_code.any(|it| read_answer(it).is_ok_and(|it| engines::speaks(&it)));
     // Editors keep earlier versions in hidden folders.
     if all.iter().any(|it| it.is_begun() && !it.is_hidden()) {
         all.retain(|it| !it.is_hidden());
     }
     all.sort_by_key(|it| it.file.as_os_str().len());
-    let (begun, starters): (Vec<_>, Vec<_>) = all.into_iter().partition(Answer::is_begun);
+    let (mut begun, starters): (Vec<_>, Vec<_>) = all.into_iter().partition(Answer::is_begun);
+    mark_wrappers(&mut begun);
     let mut versions = with_launchers(begun);
 
-    let is_ours = |it: &Answer<'_>| it.likeness == Likeness::Solution;
-    let is_own = |it: &Answer<'_>| !is_ours(it) && it.form.is_main() && it.text.is_ok();
-    let has_own = (versions.iter()).any(|it| is_own(&it.answer) && it.answer.form.is_code());
+    let is_own = |it: &Answer<'_>| {
+        !is_ours(it)
+            && it.form.is_main()
+            && it.form.is_code()
+            && it.text.is_ok()
+            && !is_discarded(&it.file)
+    };
+    let has_own = has_other_engine || versions.iter().flat_map(Version::files).any(is_own);
     let has_only_ours = versions.iter().all(|it| is_ours(&it.answer))
         && starters.is_empty()
         && student.sources.is_empty();
@@ -81,6 +93,32 @@ pub(super) fn keep<'a>(mut all: Vec<Answer<'a>>, student: &mut Student<'a>) {
     student.versions.extend(kept);
 }
 
+fn is_ours(answer: &Answer<'_>) -> bool {
+    answer.likeness == Likeness::Solution
+}
+
+/// A few lines that only import our solution are our solution too.
+fn mark_wrappers(files: &mut [Answer<'_>]) {
+    for place in 0..files.len() {
+        let file = &files[place];
+        let is_short = file.form.language().is_some() && copies::is_short(file);
+        let mut imported = files
+            .iter()
+            .filter(|it| is_short && it.path != file.path && mentions(file, it));
+        if imported.next().is_some_and(is_ours) && imported.all(is_ours) {
+            files[place].likeness = Likeness::Solution;
+        }
+    }
+}
+
+/// Whether the student calls this version outdated. The final one may then well equal our solution.
+pub(super) fn is_discarded(file: &Path) -> bool {
+    let path = file.to_string_lossy().to_lowercase();
+    names::words(&path)
+        .iter()
+        .any(|it| ["backup", "draft", "old"].contains(it))
+}
+
 pub(super) fn not_counted(copy: &Path) -> String {
     let copy = copy.display();
     format!("{copy} does not count, because it is a copy of the book's solution")
@@ -96,7 +134,7 @@ fn with_launchers(mut files: Vec<Answer<'_>>) -> Vec<Version<'_>> {
             let is_free = version
                 .files()
                 .all(|it| it.form.rank() > answer.form.rank());
-            if is_free && version.files().any(|it| starts(&answer, it)) {
+            if is_free && version.files().any(|it| belong_together(&answer, it)) {
                 version.launchers.insert(0, answer.clone());
                 is_launcher = true;
             }
@@ -109,8 +147,16 @@ fn with_launchers(mut files: Vec<Answer<'_>>) -> Vec<Version<'_>> {
     versions
 }
 
-/// Whether `launcher` is `engine` in another role, or a script that names its path.
-fn starts(launcher: &Answer<'_>, engine: &Answer<'_>) -> bool {
+/// Whether these are one file in two roles, or a script and the file that it starts.
+fn belong_together(one: &Answer<'_>, other: &Answer<'_>) -> bool {
+    let is_script = |it: &Answer<'_>| Path::new(&it.name).extension().is_some_and(|it| it == "sh");
+    one.path == other.path
+        || is_script(one) && mentions(one, other)
+        || is_script(other) && mentions(other, one)
+}
+
+/// Whether `launcher` has all words of the path from its folder to `engine`.
+fn mentions(launcher: &Answer<'_>, engine: &Answer<'_>) -> bool {
     let script = launcher.text.as_deref().unwrap_or_default();
     let commands = script.lines().filter(|it| !it.starts_with('#'));
     let words = commands
@@ -124,10 +170,7 @@ fn starts(launcher: &Answer<'_>, engine: &Answer<'_>) -> bool {
     }
     let is_named = |path: &Path| path.iter().all(|it| words.contains(&*it.to_string_lossy()));
     let below = path.strip_prefix(launcher.path.with_file_name(""));
-    let is_script = Path::new(&launcher.name)
-        .extension()
-        .is_some_and(|it| it == "sh");
-    launcher.path == engine.path || is_script && below.is_ok_and(is_named)
+    below.is_ok_and(is_named)
 }
 
 /// Whether a file was handed in as the answer, and not just kept near the starter.

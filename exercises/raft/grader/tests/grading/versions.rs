@@ -43,6 +43,12 @@ fn a_spare_copy_of_our_solution_does_not_count() {
         ("anna/work/raft.py", &format!("{PYTHON}(")),
         ("anna/raft.py", PYTHON),
         ("anna/run.sh", "python3 raft.py"),
+        (
+            "anna/main.py",
+            "import course, raft\ncourse.serve(raft.Raft)",
+        ),
+        ("ben/run.sh", "python3 solution.py"),
+        ("ben/solution.py", PYTHON),
         ("ben/raft.py", STARTER),
         ("ben/given/raft.py", PYTHON),
         ("ben/stage6.py", PYTHON),
@@ -51,15 +57,29 @@ fn a_spare_copy_of_our_solution_does_not_count() {
             include_str!("../../../stages/3/solution.rs"),
         ),
         ("chris/run.sh", QUITS),
-        ("chris/reference.py", PYTHON),
+        ("chris/example/raft.py", PYTHON),
+        ("chris/raft.js", "speak(protocol, stdin)"),
+        ("dora/raft.py", PYTHON),
+        ("dora/raft_old.py", &format!("{PYTHON}(")),
     ]);
     let says = [
         "anna !",
         "ben .",
         "chris 0/8",
+        "dora 8/8",
         "anna: raft.py does not count",
     ];
     teacher.expect(teacher.command("class", &[]), 0, &says);
+}
+
+#[test]
+fn the_teachers_command_starts_each_version() {
+    let teacher = Teacher::of(&[
+        ("anna/raft.js", "exit"),
+        ("anna/raft_final.js", &format!("# Reads stdin.\n{QUITS}")),
+    ]);
+    let grader = teacher.command("class", &["--run", "sh raft.js"]);
+    teacher.expect(grader, 0, &["raft_final.js (0 of 8) counts"]);
 }
 
 #[test]

@@ -176,6 +176,7 @@ impl<'a, 'b> Search<'a, 'b> {
         }
         student.notes = self.notes;
         student.sources = self.sources;
+        student.code = self.code;
         student.misfit =
             (self.misfits.first()).map(|it| format!("not recognized as an answer: {it}"));
         for Known { task, .. } in self.known {
@@ -183,7 +184,6 @@ impl<'a, 'b> Search<'a, 'b> {
             versions::keep(its.collect(), student);
         }
         student.notes.dedup();
-        student.code = self.code;
         student.obstacles = self.obstacles;
         student.unread = self.packed;
     }
