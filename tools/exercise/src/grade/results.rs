@@ -68,14 +68,9 @@ pub(super) fn prepare(all: &mut Submissions<'_>, options: &GradeOptions) -> Resu
                 .count()
                 > 1
         };
+        let is_listed_partner = |it: &Student<'_>| it.works_with(student) && it.row.is_some();
         let what = match student.row {
-            None if all
-                .students
-                .iter()
-                .any(|it| it.works_with(student) && it.row.is_some()) =>
-            {
-                continue;
-            }
+            None if all.students.iter().any(is_listed_partner) => continue,
             None => {
                 "matches no row of the class list, or several, so its mark is only in scores.csv. \
                  If it is the work of a group, use --groups"
@@ -168,12 +163,8 @@ pub(super) fn grade_class<'a>(
     table::show(&scores);
     if let Some(list) = &all.list {
         say!("");
-        for (place, line) in list
-            .fill(&marks(all, &scores, options))
-            .1
-            .iter()
-            .enumerate()
-        {
+        let (_, lines) = list.fill(&marks(all, &scores, options));
+        for (place, line) in lines.iter().enumerate() {
             say!("{}", indented(&table::shown(line), 2 * place.min(1)));
         }
     }
@@ -216,15 +207,11 @@ fn hand_back(
     let page = feedback::page(&who, points.as_deref(), score, options)?;
     // Where groups submit, Moodle would take a member's number for that of another group.
     for member in members {
-        let is_covered = !is_of_group(member) && members.iter().any(is_of_group);
-        pages.write(
-            if is_covered {
-                &member.name
-            } else {
-                &member.address
-            },
-            &page,
-        )?;
+        if !is_of_group(member) && members.iter().any(is_of_group) {
+            pages.write(&member.name, &page)?;
+        } else {
+            pages.write(&member.address, &page)?;
+        }
     }
     Ok(())
 }

@@ -12,9 +12,11 @@ use super::known::Likeness;
 use super::scores::TaskScore;
 use super::search::{Answer, listed, read_answer};
 use super::{copies, names};
+use crate::course::Language;
 
-/// The maximum number of versions that are graded for one task.
-const MAX_VERSIONS: usize = 5;
+/// The maximum number of versions that are graded for one task. A student may keep one for each of
+/// the six stages.
+const MAX_VERSIONS: usize = 8;
 
 /// One answer to a task, with the files that may start it.
 #[derive(Debug)]
@@ -74,12 +76,8 @@ pub(super) fn keep<'a>(mut all: Vec<Answer<'a>>, student: &mut Student<'a>) {
         versions.retain(|it| it.answer.form.is_main() || !it.launchers.is_empty());
     }
     if !student.is_one_person && student.crowd.is_none() {
-        student.crowd = crowd(
-            &versions
-                .iter()
-                .map(|it| &*it.answer.file)
-                .collect::<Vec<_>>(),
-        );
+        let files: Vec<_> = versions.iter().map(|it| &*it.answer.file).collect();
+        student.crowd = crowd(&files);
     }
     let mut kept: Vec<Version<'_>> = Vec::new();
     for version in versions {
@@ -97,11 +95,13 @@ fn is_ours(answer: &Answer<'_>) -> bool {
     answer.likeness == Likeness::Solution
 }
 
-/// A few lines that only import our solution are our solution too.
+/// A few lines of Python that only import our solution are our solution too.
 fn mark_wrappers(files: &mut [Answer<'_>]) {
     for place in 0..files.len() {
         let file = &files[place];
-        let is_short = file.form.language().is_some() && copies::is_short(file);
+        let is_short = file.form.language().is_some_and(|it| !it.has_modules)
+            && file.text.as_ref().is_ok_and(|it| !it.contains("\nclass "))
+            && copies::is_short(file);
         let mut imported = files
             .iter()
             .filter(|it| is_short && it.path != file.path && mentions(file, it));
@@ -149,10 +149,17 @@ fn with_launchers(mut files: Vec<Answer<'_>>) -> Vec<Version<'_>> {
 
 /// Whether these are one file in two roles, or a script and the file that it starts.
 fn belong_together(one: &Answer<'_>, other: &Answer<'_>) -> bool {
-    let is_script = |it: &Answer<'_>| Path::new(&it.name).extension().is_some_and(|it| it == "sh");
-    one.path == other.path
-        || is_script(one) && mentions(one, other)
-        || is_script(other) && mentions(other, one)
+    let starts = |script: &Answer<'_>, engine: &Answer<'_>| {
+        let text = script.text.as_deref().unwrap_or_default();
+        // `node raft.js` does not start `raft.py`, but `python3 -m raft` does.
+        let has_tool = |it: &Language| engines::words(text).any(|word| word.starts_with(it.name));
+        Path::new(&script.name)
+            .extension()
+            .is_some_and(|it| it == "sh")
+            && (text.contains(&engine.name) || engine.form.language().is_some_and(has_tool))
+            && mentions(script, engine)
+    };
+    one.path == other.path || starts(one, other) || starts(other, one)
 }
 
 /// Whether `launcher` has all words of the path from its folder to `engine`.

@@ -56,9 +56,9 @@ fn a_spare_copy_of_our_solution_does_not_count() {
             "ben/stage3.rs",
             include_str!("../../../stages/3/solution.rs"),
         ),
-        ("chris/run.sh", QUITS),
-        ("chris/example/raft.py", PYTHON),
-        ("chris/raft.js", "speak(protocol, stdin)"),
+        ("chris/run.sh", "sh raft.js"),
+        ("chris/raft.py", PYTHON),
+        ("chris/raft.js", &format!("# Reads stdin.\n{QUITS}")),
         ("dora/raft.py", PYTHON),
         ("dora/raft_old.py", &format!("{PYTHON}(")),
     ]);
@@ -83,10 +83,10 @@ fn the_teachers_command_starts_each_version() {
 }
 
 #[test]
-fn a_sixth_version_leaves_the_mark_open() {
-    let names = [1, 2, 3, 4, 5, 6].map(|it| format!("anna/v{it}/run.sh"));
+fn a_ninth_version_leaves_the_mark_open() {
+    let names = [1, 2, 3, 4, 5, 6, 7, 8, 9].map(|it| format!("anna/v{it}/run.sh"));
     let files = names.each_ref().map(|it| (it.as_str(), "exit"));
-    for (count, code, says) in [(5, 0, "anna !"), (6, 1, "more than 5 versions")] {
+    for (count, code, says) in [(8, 0, "anna !"), (9, 1, "more than 8 versions")] {
         let teacher = Teacher::of(&files[..count]);
         teacher.expect(teacher.command("class", &[]), code, &[says]);
     }
