@@ -42,8 +42,9 @@ impl Trigger {
             }
             Trigger::OlderTerm => {
                 "The follower looks for a conflict with the term of the request, or with \
-                 current_term. A leader also sends entries of earlier terms, so compare each entry \
-                 in the log with the term of the new entry at the same index."
+                 current_term, or it compares the wrong entry. Compare the term of each new entry \
+                 with that of the log's entry at the same index, starting at prev_log_index + 1. A \
+                 leader also sends entries of earlier terms."
             }
         }
     }
