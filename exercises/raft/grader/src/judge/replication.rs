@@ -409,9 +409,9 @@ impl Judge {
         let mistake = if previous.index == view.disk.snapshot.last_index {
             TERM_OF_SNAPSHOT
         } else if previous.term < term {
-            "The follower compares its entry at prev_log_index with the term of the request, and not \
-             with prev_log_term (R3). Or it has deleted the entry even without a conflict: after a \
-             late request, or when its term or role changed."
+            "The node deletes entries even without a conflict: when it stops leading, votes or follows \
+             a new leader, or after a late request. If it still has the entry, it compares the wrong \
+             entry, or compares with the term of the request and not with prev_log_term (R3)."
         } else if view.led.is_some() {
             "The node deletes entries even without a conflict: after a late request, or when it stops \
              leading."
