@@ -225,6 +225,11 @@ fn failure(what: &str, error: &str) -> Violation {
 fn mistake_behind(panic: &str) -> Option<&'static str> {
     if panic.contains("outputs in one call") {
         Some("An endless loop that sends, saves or applies something.")
+    } else if panic.starts_with("TypeError: `") && panic.contains("not negative, but is -") {
+        Some(
+            "A negative index or other number. Look for a subtraction that goes below 0, as with \
+             an empty log. Use 0 for no entry and None for no node, not -1.",
+        )
     } else if panic.starts_with("TypeError: `") {
         Some(
             "Check the order of the arguments, and that each class or method is called with `()`. \

@@ -13,6 +13,7 @@ const SLIPS: &[(&str, &str)] = &[
     ("send(2, RequestVote(1, self.last_index))", "but is <bound method Raft.last_index"),
     ("send(2, RequestVoteResponse(True, 1))", "`term` of RequestVoteResponse"),
     ("send(2, RequestVoteResponse(1, None))", "`vote_granted` of RequestVoteResponse must be a bool"),
+    ("send(2, AppendEntriesResponse(1, False, -1))", "`match_index` of AppendEntriesResponse"),
     ("send(2, AppendEntries(1, -1))", "`prev_log_index` of AppendEntries"),
     ("send(2, AppendEntries(1, entries=Entry(1)))", "must be a list of Entry"),
     ("send(2, AppendEntries(1, entries=[[Entry(1)]]))", "must be a list of Entry"),
@@ -45,7 +46,12 @@ fn a_wrong_argument_is_named_with_the_students_line() {
         let line = 1 + engine.lines().position(|it| it.trim() == code).unwrap();
         project.write("raft.py", &engine);
         let place = format!("at raft.py:{line},");
-        project.expect(FIRST, 1, &[says, &place, "order of the arguments"]);
+        let advice = if call.contains("-1") {
+            "A negative index"
+        } else {
+            "order of the arguments"
+        };
+        project.expect(FIRST, 1, &[says, &place, advice]);
     }
 }
 
