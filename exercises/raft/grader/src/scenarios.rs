@@ -255,8 +255,10 @@ fn diverging_logs(sim: &mut Sim<'_>) -> Verdict {
     sim.connect(&[&[1, 3]]);
     sim.settle()?;
     sim.finish(&[1, 2, 3])?;
-    // The log of n2 is too short, conflicts at the previous entry, or conflicts with a new one.
-    for (on_leader, on_follower) in [(3, 1), (1, 2), (0, 1)] {
+    // The log of n2 conflicts at the previous entry, is too short, or conflicts with a new one.
+    // The order matters: with few entries per message, n1 never sends all of three commands, and
+    // the judge cannot trace a deletion across that gap.
+    for (on_leader, on_follower) in [(1, 2), (3, 1), (0, 1)] {
         sim.start_over(0)?;
         interrupt_repair(sim, on_leader, on_follower)?;
     }
