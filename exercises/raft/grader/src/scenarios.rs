@@ -268,8 +268,8 @@ fn diverging_logs(sim: &mut Sim<'_>) -> Verdict {
 /// n2 has an entry that it does not know to be committed. After it, n1 and n2 have `on_leader` and
 /// `on_follower` commands of their own. n1 begins to repair the log of n2, which must keep the entry.
 fn interrupt_repair(sim: &mut Sim<'_>, on_leader: usize, on_follower: usize) -> Verdict {
-    sim.lead(1, &[1, 2, 3])?;
-    sim.connect(&[&[1, 2]]);
+    // The log of n3 stays empty, so that it votes for n2 however much n2 deletes.
+    sim.lead(1, &[1, 2])?;
     let write = sim.append(None, "x");
     sim.call(1, &write)?;
     for (node, count, successor) in [(1, on_leader, 2), (2, on_follower, 1)] {

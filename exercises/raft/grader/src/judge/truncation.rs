@@ -82,7 +82,7 @@ impl Judge {
         let is_mismatch = kept != log || previous.index > log.index;
         let is_older = first.is_some_and(|it| it.term < request.term);
         for (applies, trigger, intact) in [
-            (is_mismatch, Trigger::Mismatch, view.applied),
+            (is_mismatch, Trigger::Mismatch, 0),
             (is_older, Trigger::OlderTerm, previous.index),
         ] {
             let covers = |it: &Suspect| it.trigger == trigger && it.intact <= intact;
