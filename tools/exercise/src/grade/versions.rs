@@ -153,11 +153,15 @@ fn belong_together(one: &Answer<'_>, other: &Answer<'_>) -> bool {
         let text = script.text.as_deref().unwrap_or_default();
         // `node raft.js` does not start `raft.py`, but `python3 -m raft` does.
         let has_tool = |it: &Language| engines::words(text).any(|word| word.starts_with(it.name));
+        let is_named = (text.contains(&engine.name)
+            || engine.form.language().is_some_and(has_tool))
+            && mentions(script, engine);
+        let is_built = text.contains("cargo")
+            && engine.path == script.path.with_file_name("src").join("raft.rs");
         Path::new(&script.name)
             .extension()
             .is_some_and(|it| it == "sh")
-            && (text.contains(&engine.name) || engine.form.language().is_some_and(has_tool))
-            && mentions(script, engine)
+            && (is_named || is_built)
     };
     one.path == other.path || starts(one, other) || starts(other, one)
 }

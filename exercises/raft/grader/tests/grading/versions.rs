@@ -83,6 +83,15 @@ fn the_teachers_command_starts_each_version() {
 }
 
 #[test]
+fn the_rust_code_that_a_script_builds_is_not_another_version() {
+    let teacher = Teacher::of(&[
+        ("anna/run.sh", &format!(": cargo run\n{QUITS}")),
+        ("anna/src/raft.rs", "fn tick() {}"),
+    ]);
+    teacher.expect(teacher.command("class", &[]), 0, &["anna 0/8"]);
+}
+
+#[test]
 fn a_ninth_version_leaves_the_mark_open() {
     let names = [1, 2, 3, 4, 5, 6, 7, 8, 9].map(|it| format!("anna/v{it}/run.sh"));
     let files = names.each_ref().map(|it| (it.as_str(), "exit"));
