@@ -226,12 +226,9 @@ fn is_same_name(of_file: &str, listed: &str) -> bool {
             .collect()
     };
     let is_equal = |one: &str, other: &str| {
-        [
-            letters(other),
-            letters(&other.chars().map(escaped).collect::<String>()),
-        ]
-        .contains(&letters(one))
-            && !letters(one).is_empty()
+        let own = letters(one);
+        !own.is_empty()
+            && (own == letters(other) || one == other.chars().map(escaped).collect::<String>())
     };
     let is_fragile = |word: &str| !word.is_ascii() || word.contains(['?', '#']);
     let is_found = |word: &str| {

@@ -145,6 +145,12 @@ fn the_same_number_is_not_enough_for_a_group_or_another_platform() {
 }
 
 #[test]
+fn a_name_that_unzip_has_escaped_matches_only_itself() {
+    assert!(is_same_name("#U674e#U660e", "李明"));
+    assert!(!is_same_name("#U674e#U534e", "李明"));
+}
+
+#[test]
 fn a_file_that_cannot_be_filled_in_names_the_cause() {
     for (file, cause) in [
         (export(0, ""), "its name:\n  7  Quiz\n  4711  Raft"),
@@ -171,10 +177,20 @@ fn in_a_file_with_any_byte_damaged_no_other_cell_changes() {
             };
             let marks = list.students().map(|it| (it.0, share(0.25)));
             let (upload, _) = list.fill(&marks.collect());
+            let again = parse(upload, Some("Raft")).unwrap();
             if list.layout.platform == Platform::Canvas {
+                let personal = |row: &Row| row.cells[..=list.layout.id].to_vec();
+                let marked = list
+                    .students()
+                    .filter(|it| it.1.cell(list.assignment.column) != "EX");
+                let uploaded = again.students().map(|it| personal(it.1));
+                assert!(
+                    uploaded.eq(marked.map(|it| personal(it.1))),
+                    "{}",
+                    file.escape_ascii()
+                );
                 continue;
             }
-            let again = parse(upload, Some("Raft")).unwrap();
             let others = |list: &ClassList| -> Vec<Vec<String>> {
                 let columns = (0..20).filter(|it| *it != list.assignment.column);
                 let cells = |row: &Row| columns.clone().map(|it| row.cell(it).into()).collect();
