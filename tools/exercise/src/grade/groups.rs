@@ -37,12 +37,10 @@ pub(super) fn assign(
             .filter(|it| row_of(it).is_some() || !places(students, it).is_empty());
         (known.count(), cells.count())
     };
-    let readings = Sheet::readings(file)?
-        .into_iter()
-        .filter(|it| fit(it).0 > 0);
-    let sheet = readings
-        .max_by_key(fit)
-        .ok_or("names nobody in this class")?;
+    let readings = Sheet::readings(file)?.into_iter().map(|it| (fit(&it), it));
+    let Some(((1.., _), sheet)) = readings.max_by_key(|it| it.0) else {
+        return Err("names nobody in this class".to_owned());
+    };
     sheet.check_quotes()?;
     let mut notes = Vec::new();
     for (number, (label, mut names)) in groups(&sheet.rows).into_iter().enumerate() {
