@@ -24,7 +24,7 @@ pub struct Config {
     /// The same seed and the same inputs produce the same outputs. Outside tests, give each node a
     /// random seed. A seed is combined with the node's id, but with some shared seeds, including the
     /// default 0, nodes draw the same timeouts a few draws apart. If they also tick in step, they
-    /// can split the vote again and again.
+    /// can split the vote about 30 times in a row, before they notice and reseed themselves.
     ///
     /// A node that serves reads should use a different seed after each restart. Otherwise, it could
     /// mistake a response to a read from before the restart for the response to a new one.

@@ -55,6 +55,11 @@ impl ElectionTimeout {
     // ANCHOR_END: draw
     // ANCHOR_END: timeout
 
+    /// Switches to another sequence of timeouts, which differs for each `id`.
+    pub(crate) fn reseed(&mut self, id: NodeId) {
+        self.random = SplitMix64(self.random.next() ^ id);
+    }
+
     pub(crate) fn base(&self) -> u32 {
         self.base
     }
@@ -317,6 +322,7 @@ impl<S: Storage> Raft<S> {
     /// Refuses a vote. The response tells the candidate this node's term and its last committed
     /// entry.
     pub(crate) fn refuse_vote(&mut self, candidate: NodeId, pre_vote: bool) -> Result<(), Error> {
+        self.stalemate.is_contested |= !pre_vote;
         let committed = self.log.committed_id()?;
         let outcome = VoteOutcome::Refused { committed };
         self.send(candidate, vote_response(pre_vote, outcome));

@@ -98,6 +98,7 @@
 //! | `raft` | the state of a node, ticks, and how messages are dispatched by term and role | paper, figure 2 |
 //! | `check` | validation of incoming messages | – |
 //! | `election` | election timeouts, campaigns, votes and pre-votes | paper, 5.2 and 5.4.1; dissertation, 9.6 |
+//! | `stalemate` | new timeouts for nodes that keep drawing the same ones | |
 //! | `replication` | log replication on the leader, and the commit rule | paper, 5.3 and 5.4.2 |
 //! | `following` | log replication and snapshots on a follower | paper, 5.3 and 7 |
 //! | `proposals` | appending or forwarding what clients propose | paper, 5.3 |
@@ -161,6 +162,7 @@ mod raw_node;
 mod reads;
 mod ready;
 mod replication;
+mod stalemate;
 mod stall;
 mod state;
 mod status;

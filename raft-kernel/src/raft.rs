@@ -17,6 +17,7 @@ use crate::message::{AppendOutcome, Message, MessageBody, ReadState, VoteOutcome
 use crate::progress::Progress;
 use crate::reads::Reads;
 use crate::replication::Due;
+use crate::stalemate::Stalemate;
 use crate::stall::StallClock;
 use crate::state::{HardState, Role, SoftState};
 use crate::storage::Storage;
@@ -48,6 +49,7 @@ pub(crate) struct Raft<S> {
     pub(crate) election_elapsed: u32,
     heartbeat_elapsed: u32,
     pub(crate) election_timeout: ElectionTimeout,
+    pub(crate) stalemate: Stalemate,
 
     /// The target of the current leadership transfer.
     pub(crate) transferee: Option<NodeId>,
@@ -104,6 +106,7 @@ impl<S: Storage> Raft<S> {
             election_elapsed: 0,
             heartbeat_elapsed: 0,
             election_timeout,
+            stalemate: Stalemate::default(),
             transferee: None,
             pending_conf_index: 0,
             uncommitted_bytes: 0,
@@ -212,6 +215,7 @@ impl<S: Storage> Raft<S> {
 
     /// Resets the state of the current role. In a new term, also resets the vote.
     pub(crate) fn reset(&mut self, term: Term) {
+        self.watch_elections(term);
         if self.term != term {
             self.term = term;
             self.vote = None;

@@ -250,6 +250,10 @@ impl<S: Storage> RawNode<S> {
     /// Transfers leadership to another voter (dissertation, section 3.10). The leader abandons the
     /// transfer after an election timeout.
     ///
+    /// As in etcd-io/raft, each new target also restarts the timer of
+    /// [`check_quorum`](crate::Config::check_quorum). Wait an election timeout before you try
+    /// another target, or a leader without a majority never steps down.
+    ///
     /// # Errors
     /// On the leader, returns [`Error::CannotTransfer`] if `transferee` is not a voter. On all
     /// other nodes, returns [`Error::RequestDropped`] if there is no known leader.

@@ -32,6 +32,7 @@ mod proposals;
 mod reads_mixed_up;
 mod ready_loop;
 mod safety_under_chaos;
+mod same_timeouts;
 mod stalled_storage;
 mod storage_errors;
 mod traps;
