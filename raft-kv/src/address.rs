@@ -13,6 +13,7 @@ use raft_kv_server::member::Member;
 use raft_kv_server::member::membership::updated_addresses;
 use raft_kv_server::server::{has_member, stored_members};
 use raft_node::address::is_wildcard;
+use raft_node::lookup;
 
 /// A file that says `listen` if the member last advertised the address at which it listened.
 /// Otherwise it says `advertise`, or has the address that `member update` has given to the member.
@@ -66,7 +67,7 @@ pub(crate) fn choose(
 
 /// Whether `address` belongs to this machine, and is covered by `listen` unless that is empty.
 pub(crate) fn leads_to(address: &str, listen: &[String]) -> bool {
-    on_this_machine(address).into_iter().any(|to| {
+    resolve(address).filter(is_on_this_machine).any(|to| {
         let covers =
             |at: SocketAddr| at == to || at.ip().is_unspecified() && at.port() == to.port();
         listen.is_empty() || listen.iter().flat_map(|it| resolve(it)).any(covers)
@@ -77,9 +78,8 @@ fn resolve(address: &str) -> impl Iterator<Item = SocketAddr> {
     address.to_socket_addrs().into_iter().flatten()
 }
 
-fn on_this_machine(address: &str) -> Vec<SocketAddr> {
-    let is_local = |it: &SocketAddr| UdpSocket::bind((it.ip(), 0)).is_ok();
-    resolve(address).filter(is_local).collect()
+fn is_on_this_machine(address: &SocketAddr) -> bool {
+    UdpSocket::bind((address.ip(), 0)).is_ok()
 }
 
 /// A peer address, and what it stood for on this machine at some time. That can change at boot.
@@ -91,9 +91,9 @@ impl Resolved {
     }
 
     pub(crate) async fn now(address: String) -> Self {
-        let name = address.clone();
-        let local = tokio::task::spawn_blocking(move || on_this_machine(&name));
-        Resolved(address, local.await.unwrap_or_default())
+        let mut found = lookup::resolve(&address).await.unwrap_or_default();
+        found.retain(is_on_this_machine);
+        Resolved(address, found)
     }
 
     pub(crate) fn is_local(&self) -> bool {

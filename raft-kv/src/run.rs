@@ -218,7 +218,11 @@ async fn start(plan: Plan) -> Result<(Server, Option<Gossip>, Settings), RunErro
     serve.limits.connections = system::connections_for_each(listeners);
     add_tls(&mut serve, &plan.tls, clients, peers);
     let peers = Peers::new(peers.clone(), plan.peers);
-    let mut startup = Startup::bind(plan.settings, serve)?;
+    // Binding may look up names, which must not delay a signal.
+    let binding = tokio::task::spawn_blocking(move || Startup::bind(plan.settings, serve));
+    let mut startup = binding
+        .await
+        .map_err(|error| StartError::System(error.into()))??;
     let metrics = Some(startup.metrics_urls().join(",")).filter(|urls| !urls.is_empty());
     tracing::info!(version = env!("CARGO_PKG_VERSION"), data = %directory.display(), metrics, "starting");
 

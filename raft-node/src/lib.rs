@@ -40,6 +40,7 @@
 // | `alert` | messages that must be seen without a logger too |
 // | `timeline` | shows where a slow request spent its time |
 // | `random` | random ids |
+// | `lookup` | resolves host names |
 // | `address` | parses addresses |
 // | `text` | reads text files that people edit |
 
@@ -61,6 +62,8 @@ pub mod divergence;
 mod error;
 #[doc(hidden)]
 pub mod import;
+#[doc(hidden)]
+pub mod lookup;
 mod machine;
 mod membership;
 mod named;

@@ -8,8 +8,10 @@ use hyper::Request;
 use hyper::client::conn::http1::handshake;
 use hyper::header::{ACCEPT, HOST};
 use hyper_util::rt::TokioIo;
+use raft_node::lookup::timeout_after_lookup;
+use raft_node::transport::{Tcp, Transport};
 use tokio::net::TcpStream;
-use tokio::time::{sleep, timeout};
+use tokio::time::sleep;
 
 use crate::address::address;
 use crate::status::NodeStatus;
@@ -32,15 +34,15 @@ pub enum NoStatus {
 /// Returns the status of the node with this HTTP address.
 pub async fn status(http: &str) -> Result<NodeStatus, NoStatus> {
     let asking = async {
-        let stream = TcpStream::connect(http).await;
+        let stream = Tcp.connect(http).await;
         let stream = stream.map_err(|error| NoStatus::Unreachable(error.to_string()))?;
         let body = get(stream, http, "/status").await;
         let body = body.map_err(|error| NoStatus::Other(error.to_string()))?;
         let status = serde_json::from_slice(&body).map_err(|error| error.to_string());
         status.and_then(checked).map_err(NoStatus::Other)
     };
-    let answer = timeout(ANSWER_TIMEOUT, asking).await;
-    answer.unwrap_or_else(|_| Err(NoStatus::Unreachable("no answer in time".to_owned())))
+    let answer = timeout_after_lookup(http, ANSWER_TIMEOUT, asking).await;
+    answer.unwrap_or_else(|| Err(NoStatus::Unreachable("no answer in time".to_owned())))
 }
 
 /// Waits until a node answers at this HTTP address, and returns its status.

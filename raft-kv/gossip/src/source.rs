@@ -5,22 +5,16 @@ use std::io;
 use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::str::FromStr;
-use std::time::Duration;
 
 use raft_node::address::host_and_port;
-use raft_node::text;
-use tokio::net::lookup_host;
+use raft_node::{lookup, text};
 use tokio::task::{JoinSet, spawn_blocking};
-use tokio::time::timeout;
 
 use crate::Error;
 use crate::wire::read_small_file;
 
 /// The maximum number of nodes to ask.
 pub(crate) const MAX_ADDRESSES: usize = 128;
-
-/// How long a DNS lookup may take.
-const LOOKUP: Duration = Duration::from_secs(3);
 
 /// Where to look for other nodes.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -110,9 +104,7 @@ fn parse_hosts(file: &str) -> Result<Vec<String>, String> {
 /// addresses, returns those in the address family of `own`, or IPv4 if `own` is `None`.
 pub(crate) async fn resolve(host: &str, own: Option<SocketAddr>) -> Result<Vec<SocketAddr>, Error> {
     let failed = |error| Error::Unresolved(host.to_owned(), error);
-    let found = timeout(LOOKUP, lookup_host(host)).await;
-    let found = found.map_err(|_| failed(io::Error::other("no answer in time")))?;
-    let found = found.map_err(failed)?;
+    let found = lookup::resolve(host).await.map_err(failed)?.into_iter();
     let wants_ipv6 = own.is_some_and(|own| own.is_ipv6());
     let (preferred, others): (Vec<_>, Vec<_>) =
         found.partition(|found| found.is_ipv6() == wants_ipv6);

@@ -7,13 +7,13 @@ use harness::Process;
 
 use crate::support::{Member, PROGRAM, Sandbox, output, until};
 
-const READY: &str = "ready to serve client requests";
+pub(crate) const READY: &str = "ready to serve client requests";
 
 /// A machine with only a loopback interface, and a `hosts` file of its own.
-struct Machine(Process);
+pub(crate) struct Machine(Process);
 
 impl Machine {
-    async fn new(sandbox: &Sandbox) -> Option<Self> {
+    pub(crate) async fn new(sandbox: &Sandbox) -> Option<Self> {
         fs::write(sandbox.path("hosts"), "").unwrap();
         fs::write(sandbox.path("nsswitch.conf"), "hosts: files\n").unwrap();
         let unshare = |then: &str| {
@@ -44,12 +44,12 @@ impl Machine {
         format!("--target {} --net --mount --wd {command}", self.0.id())
     }
 
-    fn run(&self, command: &str) {
+    pub(crate) fn run(&self, command: &str) {
         output(Command::new("nsenter").args(self.enter(command).split_whitespace())).unwrap();
     }
 
     /// Starts a member with an empty log, and without `--listen-peer-urls`.
-    fn start(&self, sandbox: &Sandbox, name: &str, options: &str) -> Member {
+    pub(crate) fn start(&self, sandbox: &Sandbox, name: &str, options: &str) -> Member {
         let _ = fs::remove_file(sandbox.path(&format!("{name}.log")));
         let mut member = sandbox.plain(name, "");
         member.program = "nsenter".into();

@@ -21,6 +21,8 @@ mod peer_urls;
 mod permissions;
 mod reference;
 mod restarts;
+#[cfg(target_os = "linux")]
+mod slow_lookups;
 mod snapshots;
 mod space;
 mod starting;

@@ -21,6 +21,7 @@ use super::incoming::{Arrival, Inbox};
 use super::probe::Claims;
 use super::stream::{FrameReader, FrameWriter, StreamError};
 use super::{LocalVersions, PeerTraffic, Traffic, Transport, Versions};
+use crate::lookup::timeout_after_lookup;
 use crate::replica::Member;
 
 /// The maximum number of announced addresses to remember. A member announces its current address
@@ -30,7 +31,7 @@ const MAX_HEARD: usize = 256;
 /// The maximum number of messages that wait for a peer.
 const QUEUE: usize = 1024;
 
-/// The timeout for opening a connection, including the hello.
+/// The timeout for opening a connection, including the hello but not the first lookup of a name.
 const CONNECT_TIME: Duration = Duration::from_secs(2);
 
 /// Once a write has this many bytes, no more frames are added to it.
@@ -588,27 +589,27 @@ async fn greet<T: Transport>(
         })?;
         Ok::<_, StreamError>((answer, reader, writer))
     };
-    let opened = timeout(CONNECT_TIME, opening).await;
+    let opened = timeout_after_lookup(address, CONNECT_TIME, opening).await;
     let is_turned_away = match opened {
-        Ok(Ok((HelloAnswer::Refused(_), ..))) => true,
+        Some(Ok((HelloAnswer::Refused(_), ..))) => true,
         // Any node may close a connection, for example while it starts. A member that then fell
         // back would take the peer for an old one as long as the connection lasts.
-        Ok(Err(StreamError::Closed)) => hello.cluster.is_none(),
+        Some(Err(StreamError::Closed)) => hello.cluster.is_none(),
         _ => false,
     };
     let error = match opened {
-        Err(_) => NoConnection::Later(format!("no connection within {CONNECT_TIME:?}")),
-        Ok(Err(StreamError::Foreign) | Ok((HelloAnswer::Versions(_), ..))) => {
+        None => NoConnection::Later(format!("no connection within {CONNECT_TIME:?}")),
+        Some(Err(StreamError::Foreign) | Ok((HelloAnswer::Versions(_), ..))) => {
             NoConnection::Refused(StreamError::Foreign.to_string())
         }
-        Ok(Err(StreamError::Io(error))) if error.kind() == io::ErrorKind::ConnectionRefused => {
+        Some(Err(StreamError::Io(error))) if error.kind() == io::ErrorKind::ConnectionRefused => {
             return Err(Ungreeted::NoListener(NoConnection::Later(
                 error.to_string(),
             )));
         }
-        Ok(Err(error)) => NoConnection::Later(error.to_string()),
-        Ok(Ok((HelloAnswer::Refused(why), ..))) => NoConnection::Refused(printable(&why)),
-        Ok(Ok((HelloAnswer::Welcome { id, member }, reader, writer))) => {
+        Some(Err(error)) => NoConnection::Later(error.to_string()),
+        Some(Ok((HelloAnswer::Refused(why), ..))) => NoConnection::Refused(printable(&why)),
+        Some(Ok((HelloAnswer::Welcome { id, member }, reader, writer))) => {
             return Ok(Opened {
                 reader,
                 writer,

@@ -65,6 +65,9 @@ pub trait Transport: Clone + Send + Sync + 'static {
     /// If nothing listens at `address`, fail with [`io::ErrorKind::ConnectionRefused`]. Followers
     /// take that as a sign that their leader has died, and replace it without waiting for an
     /// election timeout.
+    ///
+    /// A node cancels the attempt after two seconds. Build on [`Tcp`] to tolerate slower lookups
+    /// of host names.
     fn connect(&self, address: &str) -> impl Future<Output = io::Result<Self::Stream>> + Send;
 }
 
@@ -72,6 +75,10 @@ pub trait Transport: Clone + Send + Sync + 'static {
 /// data, so make the port accessible to the members only.
 ///
 /// A listener at `0.0.0.0` also accepts IPv6.
+///
+/// A host name is looked up for each connection. A node waits for the first answer as long as the
+/// system's resolver takes. If a later lookup takes more than 250 ms, the attempt uses the previous
+/// answer, and the new one serves the next attempt.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Tcp;
 
@@ -85,7 +92,7 @@ impl Transport for Tcp {
             listener.set_nonblocking(true)?;
             TcpListener::from_std(listener)?
         } else {
-            TcpListener::bind(address).await?
+            TcpListener::bind(&*resolve(address).await?).await?
         };
         let port = listener.local_addr()?.port();
         let host = address
@@ -102,9 +109,14 @@ impl Transport for Tcp {
     }
 
     async fn connect(&self, address: &str) -> io::Result<TcpStream> {
-        let stream = TcpStream::connect(address).await?;
+        let stream = TcpStream::connect(&*resolve(address).await?).await?;
         // Frames are already batched, so the operating system need not wait for more.
         stream.set_nodelay(true)?;
         Ok(stream)
     }
+}
+
+async fn resolve(address: &str) -> io::Result<Vec<SocketAddr>> {
+    let found = crate::lookup::resolve(address).await;
+    found.map_err(|why| io::Error::new(why.kind(), format!("cannot resolve the name: {why}")))
 }

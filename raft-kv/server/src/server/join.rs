@@ -8,6 +8,7 @@ use hyper::header::HOST;
 use hyper::{Request, StatusCode};
 use hyper_util::rt::TokioIo;
 use raft_node::address::host_and_port;
+use raft_node::lookup::timeout_after_lookup;
 use raft_node::transport::Transport;
 use serde::Deserialize;
 use tokio::io::{AsyncRead, AsyncWrite};
@@ -86,7 +87,8 @@ pub async fn resolve_join(
     if own.any(|own| host_and_port(own).is_ok_and(|own| own == client)) {
         return Ok(());
     }
-    if let Ok(Ok(Ok(peers))) = timeout(RESTART_TIMEOUT, ask(transport, client)).await {
+    let asking = timeout_after_lookup(client, RESTART_TIMEOUT, ask(transport, client));
+    if let Some(Ok(Ok(peers))) = asking.await {
         settings.join = peers;
     } else if stored_members(&settings.directory)
         .is_ok_and(|(own, all)| own.cluster == own.incarnation && all.len() <= 1)
@@ -130,8 +132,8 @@ async fn ask(
     transport: &impl Transport,
     client: &str,
 ) -> Result<Result<Vec<String>, Unavailable>, NotAMember> {
-    let why = match timeout(TIMEOUT, transport.connect(client)).await {
-        Ok(Ok(stream)) => match timeout(TIMEOUT, list(stream, client)).await {
+    let why = match timeout_after_lookup(client, TIMEOUT, transport.connect(client)).await {
+        Some(Ok(stream)) => match timeout(TIMEOUT, list(stream, client)).await {
             // A starting member may answer before it has published its name.
             Ok(Ok(peers)) if peers.is_empty() => Unavailable::Starting,
             Ok(Ok(peers)) => return Ok(Ok(peers)),
@@ -142,8 +144,8 @@ async fn ask(
             // A member accepts connections before it can answer.
             Err(_) => Unavailable::Silent,
         },
-        Ok(Err(error)) => Unavailable::Unreachable(error),
-        Err(_) => Unavailable::Silent,
+        Some(Err(error)) => Unavailable::Unreachable(error),
+        None => Unavailable::Silent,
     };
     Ok(Err(why))
 }

@@ -3,8 +3,8 @@
 use std::fmt;
 use std::time::Duration;
 
-use tokio::net::TcpStream;
 use tokio::net::tcp::{OwnedReadHalf, OwnedWriteHalf};
+use tokio::net::{TcpStream, lookup_host};
 use tokio::time::timeout;
 
 use crate::address::Address;
@@ -85,8 +85,12 @@ pub async fn open(address: &Address, hello: Hello) -> Result<Opened, String> {
 
 /// Connects to a node and sends a hello.
 pub async fn connect(address: &Address, hello: Hello) -> Result<Opened, OpenError> {
+    // The lookup is outside the time limit, because one silent name server makes it take 5 s.
+    let found = lookup_host(address.to_string()).await;
+    let unresolved = |error| OpenError::Failed(format!("cannot resolve the name: {error}"));
+    let found: Vec<_> = found.map_err(unresolved)?.collect();
     let opening = async {
-        let stream = TcpStream::connect(address.to_string()).await;
+        let stream = TcpStream::connect(&found[..]).await;
         let stream = stream.map_err(StreamError::Io)?;
         // Disable Nagle's algorithm, which delays small writes while it waits for more data.
         // `FrameWriter` already collects frames in a buffer.
