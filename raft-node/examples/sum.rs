@@ -1,4 +1,5 @@
-//! A replicated sum: the example at the top of the README.
+//! Like `counter.rs`, but with a bare number as its command. Start your own service from that one:
+//! this command cannot become an enum, because the logs of existing directories contain it.
 
 use raft_node::{Node, StateMachine};
 use serde::{Deserialize, Serialize};

@@ -11,9 +11,20 @@ pub struct Context {
     /// The index of the command's entry in the log. It rises with each command, but not by one.
     pub index: Index,
     /// The leader's clock when it received the command, or the time of the previous command if
-    /// that is later. So it never goes backwards, and it stands still after a leader whose clock
-    /// was ahead. It is the Unix epoch until the cluster has reached
+    /// that is later, so it never goes backwards. It is the Unix epoch until the cluster has reached
     /// [version 2](crate::StateMachine::VERSION).
+    ///
+    /// **One command under a clock that is a year ahead stops this time for a year.** Neither a new
+    /// leader nor the restore of a later backup resets it. The leader warns every ten minutes while
+    /// it is more than ten seconds ahead of its clock.
+    ///
+    /// If your service relies on it, start each node only once its clock is synchronized, and alert
+    /// on that warning. After a jump, correct the clock. Then wait, restore a backup from before
+    /// the jump, or copy the data into a new cluster with your own commands.
+    ///
+    /// An expiry that must survive a wrong clock should not use this time. Let a
+    /// [`while_leader`](crate::Node::while_leader) task measure it with an
+    /// [`Instant`](std::time::Instant), and propose a command that names what has expired.
     pub time: SystemTime,
     /// The cluster's version.
     pub version: u32,

@@ -27,9 +27,18 @@
 //!
 //! # Repairing a cluster
 //!
-//! Take a [backup](crate::Node::backup) on the member whose state you want to keep, before you
-//! restart it: a restart applies the latest commands again. Correct the program, and
-//! [restore](crate::backup::restore) the cluster from that backup.
+//! Use the first of these that applies:
+//!
+//! 1. **If a new program is wrong, roll it back.** The old one replays the log since the node's last
+//!    snapshot. That heals the node unless the snapshot already has the wrong state. A node that
+//!    knows of a divergence takes no snapshot when it stops, but it still takes the
+//!    [periodic ones](crate::Builder::snapshots), and one when the cluster's version rises.
+//! 2. **If a majority has the right state, replace the others,** one at a time. Make sure that a
+//!    member of that majority [leads](crate::Node::lead), because the leader sends its state. Stop
+//!    the wrong node, and let it [join](crate::Builder::join) with an empty directory.
+//! 3. **Otherwise, [restore](crate::backup::restore) the cluster** with a corrected program. Take the
+//!    [backup](crate::Node::backup) on the member whose state you want to keep, before you restart
+//!    it: a restart applies the latest commands again.
 //!
 //! # What is compared
 //!
@@ -87,7 +96,7 @@ pub enum OnDivergence {
     Ignore,
 }
 
-/// Members have different states after the same entry. Its text also names the likely causes.
+/// Members have different states after the same entry. Its text also names causes and cures.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[non_exhaustive]
 pub struct Divergence {
@@ -120,7 +129,9 @@ impl fmt::Display for Divergence {
         f.write_str(
             ". Check the state machine for a clock, a random number, the order of a `HashMap` or \
              `HashSet`, data that snapshots leave out, or rules that changed without a new \
-             `VERSION`. See the documentation of `raft_node::divergence`",
+             `VERSION`. If a new program is the cause, roll it back. If a minority still differs, \
+             let it rejoin with empty directories. Restore a backup only as a last resort. See the \
+             documentation of `raft_node::divergence`",
         )
     }
 }

@@ -108,7 +108,8 @@
 //!   refuses a retry that crosses this change. It is not safe for `()` or a JSON `Value`, whose
 //!   `null` would become `None`
 //! - add a variant in any position
-//! - reorder named fields or variants
+//! - reorder named fields or variants. A derived `Ord` changes with that order, so do not reorder a
+//!   type that is sorted, as in a `BTreeSet`: with `IS_ORDERED`, that is reported as a divergence
 //! - rename types
 //!
 //! A command that the old program can read must have the same effect in the new one, and leave new
@@ -124,6 +125,31 @@
 //! Under `tag`, `untagged` and `flatten`, two more changes fail: a first field for a unit variant of a
 //! plain enum, which serde cannot read, and an `alias` for a tag or a unit variant, which looks like
 //! `#[serde(other)]`.
+//!
+//! # Other changes
+//!
+//! Raise `VERSION`. Once all members are connected and support the new version, the cluster rises
+//! to it at one entry of the log, and never falls again. Every node calls
+//! [`migrate`](crate::StateMachine::migrate) there and takes a snapshot, and new members never get
+//! the earlier entries. [`Context::version`](crate::Context::version) tells `apply` which rules
+//! hold. [`max_cluster_version`](crate::Builder::max_cluster_version) delays the rise, so that you
+//! can still roll back.
+//!
+//! To replace a field:
+//!
+//! 1. In version 3, add the new field with a default, and move the data in `migrate`. Give the old
+//!    field `#[serde(default, skip_serializing_if = "…")]`. Propose commands with the new field
+//!    once [`Node::cluster_version`](crate::Node::cluster_version) is 3. Keep applying the old one,
+//!    because a command with it may still be under way.
+//! 2. In a later release, set `OLDEST_VERSION` to 3, and delete the old field and the old rules.
+//!
+//! Under `flatten`, this recipe fails if the old field was stored with a value that is now skipped,
+//! such as 0. Keep the old field there, and do not skip it.
+//!
+//! A node cannot replay a command with a deleted field. So from version 3,
+//! [`Node::stop`](crate::Node::stop) takes a snapshot. That does not help a node that was killed, is
+//! new, or knows of a [divergence](crate::divergence). To cover those too, raise the version once
+//! more between the two steps.
 //!
 //! # Opening refused data
 //!
@@ -165,6 +191,44 @@
 //!
 //! To test an upgrade, follow [the example](#example), and also call
 //! [`take_snapshot`](crate::testing::SteppedCluster::take_snapshot) before and during it.
+//!
+//! # Version 1
+//!
+//! A program without `VERSION` stores fields and variants by position, in the format of `bincode`,
+//! and its commands have no time. A value that would not come back the same that way, such as a
+//! variant after one with `#[serde(skip)]`, is stored by name. The other members are asked about each
+//! such command, and a majority must answer. Releases of this crate that refused these values cannot
+//! read them. A [`Machine`](crate::Machine) without `NAMED_SINCE` has no names, so such a command
+//! fails with [`Reason::Unreadable`](crate::Reason::Unreadable). Write `Deserialize` with the fields
+//! in the order of `Serialize`: in a state, a difference may go unnoticed.
+//!
+//! The only safe changes are an `alias`, and a new variant at the end of an enum, which you must
+//! not use until all members know it. A node refuses to start if its types would misread its own
+//! directory. Where it cannot see into the type of the commands, it keeps up to 256 real ones of up
+//! to 4 KiB in the file `types`, and tests the next program with them. It cannot detect a change
+//! behind a validated type in a tuple that only the state has, nor that a new member has other
+//! types.
+//!
+//! To leave version 1, deploy `VERSION = 2` with unchanged types, and change them in the next
+//! release. The leader first tries to store the state and the commands since its last snapshot by
+//! name. If that fails, it logs why, and the cluster stays at version 1. After the rise, there is
+//! no way back.
+//!
+//! # Cost
+//!
+//! `cargo bench -p raft-node --bench encoding` compares the two encodings. Marking defaults takes a
+//! further decoding for each field that the cluster's first program, or a member's, may lack. By
+//! name, a `Vec<u8>` takes up to three bytes for each of its own. That does not count towards a
+//! command's limit until it reaches 15.5 MiB, but `bytes::Bytes` is smaller and faster.
+//!
+//! To check a snapshot, the node builds a second copy of the state, and holds up to two encodings
+//! of it. For a `HashMap` of 140 MB in memory and 48 MB encoded, an allocator counted 241 MB more,
+//! or 299 MB with a new field and a JSON value. Serde also buffers a hidden type as a whole, so do
+//! not put a large collection under `tag`, `untagged` or `flatten`. A restore takes time in
+//! proportion to the size, and after a change of types also to the depth of nesting.
+//!
+//! Version 1 encodes each command and snapshot by name too, to find fields that
+//! `skip_serializing_if` leaves out. The node applies no commands while it encodes a snapshot.
 //!
 //! # What cannot be checked
 //!
@@ -212,62 +276,3 @@
 //! takes a retry for a different command, and refuses it, if the first attempt had a mark that the
 //! retry lacks. That can happen to a hidden field after a rollback, or if it has a default in only
 //! one program.
-//!
-//! # Other changes
-//!
-//! Raise `VERSION`. Once all members are connected and support the new version, the cluster rises
-//! to it at one entry of the log, and never falls again. Every node calls
-//! [`migrate`](crate::StateMachine::migrate) there and takes a snapshot, and new members never get
-//! the earlier entries. [`Context::version`](crate::Context::version) tells `apply` which rules
-//! hold. [`max_cluster_version`](crate::Builder::max_cluster_version) delays the rise, so that you
-//! can still roll back.
-//!
-//! To replace a field:
-//!
-//! 1. In version 3, add the new field with a default, and move the data in `migrate`. Give the old
-//!    field `#[serde(default, skip_serializing_if = "…")]`. Propose commands with the new field
-//!    once [`Node::cluster_version`](crate::Node::cluster_version) is 3. Keep applying the old one,
-//!    because a command with it may still be under way.
-//! 2. In a later release, set `OLDEST_VERSION` to 3, and delete the old field and the old rules.
-//!
-//! A node cannot replay a command with a deleted field. So from version 3,
-//! [`Node::stop`](crate::Node::stop) takes a snapshot. That does not help a node that was killed or
-//! is new. To cover those too, raise the version once more between the two steps.
-//!
-//! # Version 1
-//!
-//! A program without `VERSION` stores fields and variants by position, in the format of `bincode`,
-//! and its commands have no time. A value that would not come back the same that way, such as a
-//! variant after one with `#[serde(skip)]`, is stored by name. The other members are asked about each
-//! such command, and a majority must answer. Releases of this crate that refused these values cannot
-//! read them. A [`Machine`](crate::Machine) without `NAMED_SINCE` has no names, so such a command
-//! fails with [`Reason::Unreadable`](crate::Reason::Unreadable). Write `Deserialize` with the fields
-//! in the order of `Serialize`: in a state, a difference may go unnoticed.
-//!
-//! The only safe changes are an `alias`, and a new variant at the end of an enum, which you must
-//! not use until all members know it. A node refuses to start if its types would misread its own
-//! directory. Where it cannot see into the type of the commands, it keeps up to 256 real ones of up
-//! to 4 KiB in the file `types`, and tests the next program with them. It cannot detect a change
-//! behind a validated type in a tuple that only the state has, nor that a new member has other
-//! types.
-//!
-//! To leave version 1, deploy `VERSION = 2` with unchanged types, and change them in the next
-//! release. The leader first tries to store the state and the commands since its last snapshot by
-//! name. If that fails, it logs why, and the cluster stays at version 1. After the rise, there is
-//! no way back.
-//!
-//! # Cost
-//!
-//! `cargo bench -p raft-node --bench encoding` compares the two encodings. Marking defaults takes a
-//! further decoding for each field that the cluster's first program, or a member's, may lack. By
-//! name, a `Vec<u8>` takes up to three bytes for each of its own. That does not count towards a
-//! command's limit until it reaches 15.5 MiB, but `bytes::Bytes` is smaller and faster.
-//!
-//! To check a snapshot, the node builds a second copy of the state, and holds up to two encodings
-//! of it. For a `HashMap` of 140 MB in memory and 48 MB encoded, an allocator counted 241 MB more,
-//! or 299 MB with a new field and a JSON value. Serde also buffers a hidden type as a whole, so do
-//! not put a large collection under `tag`, `untagged` or `flatten`. A restore takes time in
-//! proportion to the size, and after a change of types also to the depth of nesting.
-//!
-//! Version 1 encodes each command and snapshot by name too, to find fields that
-//! `skip_serializing_if` leaves out. The node applies no commands while it encodes a snapshot.

@@ -585,6 +585,10 @@ impl<L: LogReader, W, R, O: Clone> Core<L, W, R, O> {
         self.raft.leader()
     }
 
+    pub(crate) fn is_leader(&self) -> bool {
+        self.leader() == Some(self.raft.id())
+    }
+
     /// The leader and the term, as of the last [`work`](Core::work).
     pub(crate) fn leadership(&self) -> Leadership {
         Leadership {

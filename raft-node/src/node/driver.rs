@@ -9,6 +9,7 @@ use tokio::sync::{mpsc, oneshot, watch};
 use tokio::task::yield_now;
 use tokio::time::{MissedTickBehavior, interval};
 
+use super::clock_check::ClockCheck;
 use super::reading::{Read, ReadFn};
 use super::state_machine::{StateMachine, ToApply};
 use super::threads::{Done, ToStore};
@@ -64,6 +65,7 @@ pub(super) struct Driver<M: Machine, L: LogReader, N: SnapshotStore, T> {
     pub(super) patience: u64,
     /// Whether the warning about a slow disk was logged.
     pub(super) has_warned: bool,
+    pub(super) clock_check: ClockCheck,
     /// Tracks the commands that record a `Timeline`. This is `None` until the first such command
     /// arrives, so programs that use no timelines have no overhead.
     pub(super) timelines: Option<InFlight>,
@@ -152,7 +154,7 @@ where
                     None => Err(End::Wanted),
                 },
                 Some(control) = channels.control.recv() => self.handle_control(control),
-                _ = ticks.tick() => self.core.tick().map_err(End::from),
+                _ = ticks.tick() => self.handle_tick(),
             };
             let worked = handled
                 .and_then(|()| self.take_more(channels))
@@ -184,6 +186,15 @@ where
             }
         }
         Ok(())
+    }
+
+    fn handle_tick(&mut self) -> Result<(), End> {
+        if self.core.is_leader()
+            && let Some(time) = self.state_machine.shared.time()
+        {
+            self.clock_check.compare(time);
+        }
+        Ok(self.core.tick()?)
     }
 
     fn handle_request(&mut self, request: Request<M>) {

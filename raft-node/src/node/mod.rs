@@ -3,6 +3,7 @@
 mod basics;
 mod builder;
 mod calls;
+mod clock_check;
 mod driver;
 mod executable;
 mod members;

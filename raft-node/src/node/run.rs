@@ -8,6 +8,7 @@ use raft_kernel::NodeId;
 use tokio::sync::{mpsc, watch};
 
 use super::builder::Builder;
+use super::clock_check::ClockCheck;
 use super::driver::{Channels, Driver, NodeCore};
 use super::reading::Read;
 use super::state_check::StateCheck;
@@ -67,8 +68,15 @@ impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
         let shared_machine = Arc::clone(&state_machine.shared);
         let store_of_snapshots = (snapshots.clone(), upkeep.clone());
         let held = Arc::clone(&lock);
+        let found = current_findings.clone();
         let apply = move || {
-            threads::apply(&shared_machine, &store_of_snapshots, &applied, &reports);
+            threads::apply(
+                &shared_machine,
+                &store_of_snapshots,
+                &applied,
+                &reports,
+                &found,
+            );
             // Drop the state machine before the lock, because it may have open files in the
             // directory.
             drop(shared_machine);
@@ -105,6 +113,7 @@ impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
             tick: self.tick,
             patience: ticks(self.patience, self.tick),
             has_warned: false,
+            clock_check: ClockCheck::default(),
             timelines: None,
         };
         let accepting = Accepting {

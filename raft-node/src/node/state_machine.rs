@@ -8,7 +8,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::mpsc::Sender;
 use std::sync::{Arc, Mutex, TryLockError};
-use std::time::{Duration, Instant};
+use std::time::{Duration, Instant, SystemTime};
 
 use raft_kernel::{Entry, Index};
 use tokio::sync::oneshot;
@@ -86,6 +86,11 @@ impl<M: Machine> Shared<M> {
     ) -> Result<T, StopReason> {
         let mut state = self.state.lock().map_err(|_| panicked())?;
         state.run(job)
+    }
+
+    /// The cluster's time, unless a job is using the state machine.
+    pub(super) fn time(&self) -> Option<SystemTime> {
+        Some(self.state.try_lock().ok()?.applying.time())
     }
 
     /// Subtracts `reads` from the count of unanswered reads.

@@ -8,10 +8,12 @@ use std::time::{Duration, Instant};
 
 use raft_kernel::{AppendWork, ApplyWork, Entry, Index, NodeId};
 use tokio::sync::mpsc::UnboundedSender;
+use tokio::sync::watch;
 
 use super::reading::Read;
 use super::state_machine::{Shared, ToApply};
 use crate::core::Unneeded;
+use crate::divergence::Findings;
 use crate::machine::Machine;
 use crate::replica::{Effect, Members};
 use crate::stop::{StopKind, StopReason};
@@ -184,6 +186,7 @@ pub(super) fn apply<M, N>(
     (snapshots, upkeep): &(N, Upkeep),
     jobs: &Receiver<ToApply<M, N::Reader>>,
     reports: &Reports<M::Output, N::Reader>,
+    findings: &watch::Receiver<Findings>,
 ) where
     M: Machine,
     N: SnapshotStore,
@@ -233,7 +236,11 @@ pub(super) fn apply<M, N>(
         tracing::error!("{why}");
         let _ = reports.send(Done::Failed(why));
     }
-    if let Ok(Some(image)) = shared.run(|applying| Ok(applying.image_at_end().transpose())) {
+    // A snapshot would make a wrong state outlast a rollback. The majority may be the wrong side.
+    let has_diverged = findings.borrow().divergence.is_some();
+    if !has_diverged
+        && let Ok(Some(image)) = shared.run(|applying| Ok(applying.image_at_end().transpose()))
+    {
         let _ = images.send(image);
     }
     // Wait for the snapshot thread, which may still be writing to the node's directory.

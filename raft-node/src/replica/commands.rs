@@ -1,6 +1,7 @@
 //! Decodes commands, and gives them to the state machine.
 
 use std::any::type_name;
+use std::time::SystemTime;
 
 use bytes::Bytes;
 use raft_kernel::{Entry, Payload};
@@ -60,7 +61,7 @@ impl<M: Machine> Replica<M> {
         }
         let context = Context {
             index,
-            time: from_micros(self.cluster.time),
+            time: self.time(),
             version,
             command: bytes,
             header,
@@ -69,6 +70,11 @@ impl<M: Machine> Replica<M> {
         self.transition = self.before_apply(context, &command);
         self.commands += 1;
         Ok(self.machine.apply(command))
+    }
+
+    /// The time of the last command.
+    pub(crate) fn time(&self) -> SystemTime {
+        from_micros(self.cluster.time)
     }
 
     fn before_apply(&mut self, context: Context, command: &M::Command) -> Transition {

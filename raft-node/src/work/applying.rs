@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::io::Read;
 use std::sync::Arc;
+use std::time::SystemTime;
 
 use raft_kernel::{ApplyWork, Entry, EntryId, Index};
 
@@ -376,6 +377,11 @@ impl<M: Machine, R> Applying<M, R> {
     /// The cluster's version.
     pub(crate) fn version(&self) -> u32 {
         self.replica.version()
+    }
+
+    /// The time of the last command.
+    pub(crate) fn time(&self) -> SystemTime {
+        self.replica.time()
     }
 
     pub(crate) fn machine(&self) -> &M {

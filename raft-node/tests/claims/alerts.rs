@@ -1,9 +1,13 @@
 //! What a program without a logger prints on standard error.
 
+use std::path::Path;
 use std::process::Command;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use chrono::{DateTime, Local};
+use raft_kernel::{Entry, Payload};
+use raft_node::disk::RealDirectory;
+use raft_node::wal::{Wal, WalSettings};
 use raft_node::{Node, StateMachine};
 use serde::{Deserialize, Serialize};
 
@@ -43,6 +47,31 @@ impl StateMachine for Events {
     }
 }
 
+/// Appends what a leader with a fast clock would have written.
+fn repeat_last_command_a_day_later(directory: &Path) -> Result<(), Box<dyn std::error::Error>> {
+    let files = RealDirectory::open(directory)?;
+    let mut log = Wal::open(files, WalSettings::default())?;
+    let index = log.reader().last_index() + 1;
+    let entries = log.reader().entries(1..index, u64::MAX)?.unwrap();
+    let commands = entries.iter().filter_map(|entry| match &entry.payload {
+        Payload::Command(bytes) if bytes[0] == 5 => Some((entry.term, bytes.to_vec())),
+        _ => None,
+    });
+    let (term, mut bytes) = commands.max().unwrap();
+    // The offsets of the time in microseconds, and of the sequence number.
+    for (at, more) in [(1, 86_400_000_000), (17, 1)] {
+        let field = bytes[at..].first_chunk_mut().unwrap();
+        *field = (u64::from_le_bytes(*field) + more).to_le_bytes();
+    }
+    let payload = Payload::Command(bytes.into());
+    log.append(&[Entry {
+        term,
+        index,
+        payload,
+    }])?;
+    Ok(log.sync()?)
+}
+
 /// The test binary, re-executed to run one scenario.
 #[tokio::test]
 #[ignore = "started by the other tests"]
@@ -71,6 +100,23 @@ async fn scenario() -> Result<(), Box<dyn std::error::Error>> {
 
             until(&node, |_| node.failures().counts().any(|it| it.1 > 0)).await;
             node.stop().await;
+        }
+        "clock" => {
+            let book = || Event::Booked {
+                at: DateTime::UNIX_EPOCH.into(),
+            };
+            let node = site.node_with::<Events>("one").start().await?;
+            node.propose(book()).await?;
+            node.stop().await;
+            repeat_last_command_a_day_later(&site.directory("one"))?;
+            let node = site.node_with::<Events>("one").start().await?;
+            // The check runs at each tick, and a comparison takes several.
+            let _two = site
+                .node_with::<Events>("two")
+                .join(node.address())
+                .start()
+                .await?;
+            until(&node, |_| node.counters().state_comparisons > 1).await;
         }
         "wildcard" => {
             let node = site.node_with::<List>("one").advertise("0.0.0.0:2380");
@@ -109,6 +155,16 @@ fn divergence_a_failing_snapshot_and_a_wildcard_address_are_printed() {
         let (_, errors) = run(scenario, "UTC");
         assert!(errors.contains(message), "{scenario}: {errors}");
     }
+}
+
+#[test]
+fn only_the_leader_warns_once_that_the_time_is_ahead_of_its_clock() {
+    let (_, errors) = run("clock", "UTC");
+    assert_eq!(
+        errors.matches("ahead of this leader's clock").count(),
+        1,
+        "{errors}"
+    );
 }
 
 /// Windows ignores `TZ`.

@@ -255,3 +255,34 @@ async fn a_busy_cluster_notices_a_list_in_the_order_of_a_set_and_keeps_running()
     }
     assert_eq!(aside.counters().state_comparisons, 0);
 }
+
+/// From version 3 on, a node takes a snapshot when it stops.
+#[derive(Default, Serialize, Deserialize)]
+struct Till<const PRICE: u32> {
+    takings: u32,
+}
+
+impl<const PRICE: u32> StateMachine for Till<PRICE> {
+    type Command = ();
+    type Output = ();
+    const VERSION: u32 = 3;
+
+    fn apply(&mut self, (): ()) {
+        self.takings += PRICE;
+    }
+}
+
+#[tokio::test]
+async fn a_rollback_heals_a_node_that_knew_of_its_divergence() {
+    for response in [OnDivergence::Report, OnDivergence::Stop] {
+        let site = Site::new();
+        let one = start::<Till<1>>(&site, "one", response).await;
+        let _two = start::<Till<1>>(&site, "two", response).await;
+        let canary = start::<Till<2>>(&site, "canary", response).await;
+        one.propose(()).await.unwrap();
+        timeout(TIMEOUT, canary.diverged()).await.unwrap().unwrap();
+        canary.stop().await;
+        let healed = start::<Till<1>>(&site, "canary", response).await;
+        assert_eq!(healed.read(|till| till.takings).await, Ok(1));
+    }
+}

@@ -27,16 +27,16 @@ mod upgrades;
 mod versions;
 mod waiting;
 
-/// The program in the README is the compiled example, and is about 35 lines long.
+/// The program in the README is the compiled example, and is about 40 lines long.
 #[test]
-fn the_readme_shows_the_example_in_about_35_lines() {
-    let example = include_str!("../../examples/sum.rs");
+fn the_readme_shows_the_example_in_about_40_lines() {
+    let example = include_str!("../../examples/counter.rs");
     let program = example
         .split_once("\n\n")
         .expect("the example has a header")
         .1;
     assert!(include_str!("../../README.md").contains(program));
-    assert!(program.lines().count() <= 36);
+    assert!(program.lines().count() <= 42);
 }
 
 #[test]
