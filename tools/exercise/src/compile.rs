@@ -158,7 +158,7 @@ pub(crate) fn cargo(place: Place<'_>, reader: Reader) -> Command {
         command
             .arg("--manifest-path")
             .arg(workspace.join("Cargo.toml"));
-        command.arg("--target-dir").arg(target);
+        toolkit::copy::build_in(&mut command, target);
     }
     command
 }

@@ -274,7 +274,7 @@ impl Workshop {
         command
             .arg("--manifest-path")
             .arg(self.copy().join("Cargo.toml"));
-        command.arg("--target-dir").arg(self.folder.join("target"));
+        toolkit::copy::build_in(&mut command, &self.folder.join("target"));
         if io::stderr().is_terminal() {
             command.args(["--color", "always"]);
         }

@@ -155,7 +155,7 @@ impl Shell {
         let running = processes::of_session(self.session());
         running
             .iter()
-            .any(|it| it.name == "rustc" || it.name.starts_with("build-script"))
+            .any(|it| it.name == "rustc" || it.name.replace('_', "-").starts_with("build-script"))
     }
 }
 

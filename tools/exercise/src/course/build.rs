@@ -1,8 +1,10 @@
 //! Compiles an engine with the grader, and runs it within limits.
 //!
 //! Cargo builds the grader once. Each engine is then compiled by `rustc` alone, which takes any
-//! file as it is, and lets several engines be compiled at the same time.
+//! file as it is, and lets several engines be compiled at the same time. Cargo's messages say where
+//! the libraries are, because the layout of `target` differs between its versions.
 
+use std::collections::BTreeSet;
 use std::io::{self, IsTerminal};
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -20,6 +22,8 @@ use crate::timed::{self, Timed, UNBOUNDED};
 
 /// The crates that an engine's program names.
 const CRATES: [&str; 2] = ["course_api", "course_grader"];
+/// If this program does not compile either, the engine is not to blame.
+const WITHOUT_ENGINE: &str = "use {course_api as _, course_grader::main as _};\nfn main() {}\n";
 /// The memory limit for each process of the grader, in bytes.
 const MEMORY: u64 = 1 << 30;
 /// The time limit for compiling an engine.
@@ -39,8 +43,8 @@ pub(crate) enum Profile {
 pub(crate) struct Grader {
     root: PathBuf,
     profile: Profile,
-    /// The library of each of `CRATES`.
-    libraries: Vec<(String, PathBuf)>,
+    /// The options with which `rustc` finds `CRATES` and their dependencies.
+    libraries: BTreeSet<String>,
 }
 
 pub(crate) enum Built {
@@ -113,6 +117,31 @@ struct Target {
     name: String,
 }
 
+impl Artifact {
+    fn rustc_options(&self) -> Vec<String> {
+        let (name, mut options) = (self.target.name.as_str(), Vec::new());
+        for file in &self.filenames {
+            // A library's code and its metadata may be in separate files.
+            if CRATES.contains(&name) {
+                options.push(format!("--extern={name}={}", file.display()));
+            }
+            options.extend(
+                file.parent()
+                    .map(|it| format!("-Ldependency={}", it.display())),
+            );
+        }
+        options
+    }
+}
+
+/// A failure that no change to the engine can cure.
+fn grader_failure(errors: &str) -> Failure {
+    Failure::Failed(format!(
+        "could not compile the grader. This is not a mistake in the engine:\n{}",
+        errors.trim_end()
+    ))
+}
+
 fn cargo_build(root: &Path, options: &[&str]) -> Result<Vec<Artifact>, Failure> {
     let mut cargo = process::cargo();
     cargo.args(["build", "--quiet", "--package=course-grader"]);
@@ -123,10 +152,7 @@ fn cargo_build(root: &Path, options: &[&str]) -> Result<Vec<Artifact>, Failure> 
     };
     let ended = process::run(cargo.args(options).current_dir(root), patience)?;
     if !ended.status.is_some_and(|status| status.success()) {
-        return Err(Failure::Failed(format!(
-            "cargo could not compile the grader:\n{}",
-            ended.stderr.trim_end()
-        )));
+        return Err(grader_failure(&ended.stderr));
     }
     let lines = ended.stdout.lines();
     Ok(lines
@@ -145,17 +171,11 @@ impl Grader {
     pub(crate) fn build(root: &Path, profile: Profile) -> Result<Self, Failure> {
         let mut options = vec!["--lib", "--no-default-features"];
         options.extend((profile == Profile::Optimised).then_some("--release"));
-        let libraries = cargo_build(root, &options)?
-            .into_iter()
-            .filter(|it| CRATES.contains(&it.target.name.as_str()))
-            .filter_map(|it| {
-                let is_library = |file: &PathBuf| file.extension().is_some_and(|it| it == "rlib");
-                Some((it.target.name, it.filenames.into_iter().find(is_library)?))
-            });
+        let artifacts = cargo_build(root, &options)?;
         Ok(Grader {
             root: root.to_owned(),
             profile,
-            libraries: libraries.collect(),
+            libraries: artifacts.iter().flat_map(Artifact::rustc_options).collect(),
         })
     }
 
@@ -182,10 +202,31 @@ impl Grader {
              std::process::ExitCode {{\n    course_grader::main::<raft::Raft>()\n}}\n",
             file.to_string_lossy()
         );
+        let ended = self.rustc(&engine, &main, has_colour)?;
+        let errors = ended.stderr.trim_end().to_owned();
+        match ended.status {
+            Some(status) if status.success() => Ok(Built::Ready(engine)),
+            // An error without a place in the code is the machine's: a full disk, or no linker.
+            Some(status) if !errors.contains("--> ") => Err(Failure::Failed(format!(
+                "the compiler failed ({status}): {errors}"
+            ))),
+            Some(_) => {
+                let control = self.rustc(&engine, WITHOUT_ENGINE, has_colour)?;
+                if control.status.is_some_and(|status| status.success()) {
+                    Ok(Built::Broken(errors))
+                } else {
+                    Err(grader_failure(&control.stderr))
+                }
+            }
+            None => Ok(Built::Broken("Compiling it took too long.".to_owned())),
+        }
+    }
+
+    fn rustc(&self, engine: &Engine, main: &str, has_colour: bool) -> Result<Ended, Failure> {
         let mut rustc = Command::new(env::var_os("RUSTC").unwrap_or_else(|| "rustc".into()));
         rustc
             .current_dir(&self.root)
-            .arg(engine.write("main.rs", &main)?);
+            .arg(engine.write("main.rs", main)?);
         rustc.args([
             "--edition=2024",
             "--allow=warnings",
@@ -197,29 +238,13 @@ impl Grader {
         for folder in [&self.root, &engine.folder] {
             rustc.arg(format!("--remap-path-prefix={}=", folder.display()));
         }
-        for (name, library) in &self.libraries {
-            rustc.arg(format!("--extern={name}={}", library.display()));
-            // The grader's dependencies are in the same folder as `course_api`.
-            if let Some(folder) = library.parent() {
-                rustc.arg(format!("-Ldependency={}", folder.display()));
-            }
-        }
+        rustc.args(&self.libraries);
         rustc.arg("-o").arg(engine.program());
         let patience = Patience {
             limit: Some(COMPILING),
             remark: None,
         };
-        let ended = timed::run(&mut rustc, patience, UNBOUNDED)?.judged()?;
-        let errors = ended.stderr.trim_end().to_owned();
-        match ended.status {
-            Some(status) if status.success() => Ok(Built::Ready(engine)),
-            // An error without a place in the code is the machine's: a full disk, or no linker.
-            Some(status) if !errors.contains("--> ") => Err(Failure::Failed(format!(
-                "the compiler failed ({status}): {errors}"
-            ))),
-            Some(_) => Ok(Built::Broken(errors)),
-            None => Ok(Built::Broken("Compiling it took too long.".to_owned())),
-        }
+        timed::run(&mut rustc, patience, UNBOUNDED)?.judged()
     }
 }
 

@@ -57,7 +57,17 @@ pub(crate) fn test(
         None => format!("cargo exercise test {chapter}"),
     };
     match runner.build(&yours)? {
-        Built::Broken { summary, errors } => say!("{errors}\n\nYour crate {summary}."),
+        Built::Broken { summary, errors } => {
+            // A second build would slow down the usual case, an error in the reader's own file.
+            if !errors.contains("--> src")
+                && let Built::Broken { errors, .. } = runner.build(&runner.book)?
+            {
+                return Err(Failure::Failed(format!(
+                    "could not compile the book's own code. This is not a mistake in your crate:\n{errors}"
+                )));
+            }
+            say!("{errors}\n\nYour crate {summary}.");
+        }
         Built::Ready(tests) => {
             let (claims, limit) = (runner.claims(&tests)?, limit * LIMIT_FACTOR);
             let trials = runner.try_all(&tests, &claims, limit)?;

@@ -16,6 +16,7 @@ const FILE: &str = "exercises/raft/src/raft.rs";
 /// The copy. All tests use one folder, one at a time, so that the grader is compiled only once.
 struct Course {
     root: PathBuf,
+    environment: Vec<(&'static str, String)>,
     _turn: MutexGuard<'static, ()>,
 }
 
@@ -62,7 +63,11 @@ impl Course {
         write(&root, &files).unwrap();
         // It exists only after an earlier test.
         let _ = fs::remove_dir_all(root.join("exercises/.progress"));
-        Course { root, _turn: turn }
+        Course {
+            root,
+            environment: Vec::new(),
+            _turn: turn,
+        }
     }
 
     fn read(&self, name: &str) -> String {
@@ -88,6 +93,7 @@ impl Course {
             .stdin(Stdio::null());
         let output = command
             .env("CARGO_TARGET_DIR", self.root.join("target"))
+            .envs(self.environment.clone())
             .output()
             .unwrap();
         let said = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
@@ -232,4 +238,30 @@ fn engines_in_rust_and_python_share_one_table() {
     course.write("mixed/chris/raft.rs", "//! My Raft engine.\nfn f() { x }");
     let says = ["anna 8/8", "ben 8/8", "chris !", "cannot find value `x`"];
     course.expect("grade mixed raft.1 --seeds 2", 0, &says);
+}
+
+#[test]
+fn an_engine_compiles_with_the_new_layout_of_cargo_and_separate_metadata() {
+    let mut course = Course::new();
+    course.environment = vec![
+        ("RUSTC_BOOTSTRAP", "1".into()),
+        ("CARGO_UNSTABLE_BUILD_DIR_NEW_LAYOUT", "true".into()),
+        ("CARGO_UNSTABLE_NO_EMBED_METADATA", "true".into()),
+        ("CARGO_TARGET_DIR", "target/new-layout".into()),
+    ];
+    course.expect("check raft.1", 1, &["FAILS first-election"]);
+}
+
+#[test]
+fn a_grader_that_cannot_be_used_is_not_blamed_on_the_engine() {
+    let course = Course::new();
+    course.write("class/one/raft.rs", &course.solution(1));
+    // Cargo fails for the first, and only the engine's compiler for the second.
+    for library in ["broken", ""] {
+        course.write("exercises/raft/grader/src/lib.rs", library);
+        for command in ["check raft.1", "grade class raft.1 --out marks"] {
+            course.expect(command, 1, &["not a mistake in the engine"]);
+        }
+        assert!(!course.root.join("marks/scores.csv").exists());
+    }
 }

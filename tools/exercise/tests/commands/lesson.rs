@@ -233,3 +233,12 @@ fn a_timeout_counts_only_if_the_program_of_the_book_still_passes() {
     let said = ["anna 1/2", "timed out", "ben 1/2? 1 of 2, 1 not graded"];
     expect(&tiny, "grade class 01.program --limit 1", 1, &said);
 }
+
+#[test]
+fn checks_that_do_not_compile_are_not_blamed_on_the_reader() {
+    let tiny = with_chapter("01");
+    tiny.write("mine/small/src/main.rs", PROGRAM);
+    let checks = "chapters/01-tiny/tests/lesson.rs";
+    tiny.write(checks, &(tiny.read(checks) + "use missing::Item;"));
+    expect(&tiny, "test 01", 1, &["not a mistake in your crate"]);
+}

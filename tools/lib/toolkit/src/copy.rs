@@ -6,6 +6,7 @@
 use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
+use std::process::Command;
 
 use toml::{Table, Value};
 
@@ -28,6 +29,13 @@ pub fn workspace(root: &Path, members: &[&str]) -> Result<Table, Failure> {
     workspace.remove("default-members");
     workspace.remove("exclude");
     Ok(manifest)
+}
+
+/// Makes `cargo` keep all its files in `target`. If the user has configured one build directory for
+/// all workspaces, a copy's crates would otherwise replace the originals there.
+pub fn build_in(cargo: &mut Command, target: &Path) {
+    cargo.arg("--target-dir").arg(target);
+    cargo.env("CARGO_BUILD_BUILD_DIR", target);
 }
 
 /// Reads a text file in UTF-8.

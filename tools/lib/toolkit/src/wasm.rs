@@ -77,9 +77,8 @@ impl Compiler {
             .args(["--profile", PACKAGE, "--target", TARGET])
             .arg("--manifest-path")
             .arg(root.join("Cargo.toml"))
-            .arg("--target-dir")
-            .arg(target)
             .env("RUSTC", &self.rustc);
+        crate::copy::build_in(&mut command, target);
         if self.builds_std {
             command
                 .arg("-Zbuild-std=std,panic_abort")
