@@ -165,7 +165,9 @@ impl<'a> Examiner<'a> {
         {
             (simulation, found) = (shorter, *truncation);
         }
-        if matches!(found.rule, Rule::Flood | Rule::Redirects) {
+        // Of all waits, only a recovery can be repeated after a shrunk run.
+        let is_scripted_wait = found.rule.is_liveness() && simulation.recovery.is_none();
+        if is_scripted_wait || matches!(found.rule, Rule::Flood | Rule::Redirects) {
             return Some(tell(setup, Detail::Short));
         }
         if found.rule.is_precaution() {

@@ -6,6 +6,7 @@
 
 mod redirects;
 mod steps;
+mod waiting_clients;
 
 use std::collections::BTreeMap;
 
@@ -228,6 +229,7 @@ fn old_terms(sim: &mut Sim<'_>) -> Verdict {
 }
 
 fn commands(sim: &mut Sim<'_>) -> Verdict {
+    sim.elect_despite_clients()?;
     let leader = sim.recover(&[1, 2, 3])?;
     sim.write(leader, 5)?;
     sim.write(leader % 3 + 1, 1)
@@ -581,6 +583,7 @@ fn unanswered_write(sim: &mut Sim<'_>) -> Verdict<Request> {
 }
 
 fn retry_elsewhere(sim: &mut Sim<'_>) -> Verdict {
+    sim.elect_despite_clients()?;
     let write = unanswered_write(sim)?;
     sim.elect(2, &[2, 3])?;
     sim.call(2, &write)?;

@@ -18,6 +18,7 @@ mod waits;
 use course_api::NodeId;
 
 pub(crate) use probe::{choose_evidence, measure_timeout};
+pub(crate) use waits::allowance;
 
 use crate::Stage;
 use crate::cluster::Action;

@@ -13,7 +13,7 @@ use crate::story::Clue;
 
 /// How long each part of a recovery may take. It includes time to repair the longest log at one
 /// entry per election timeout, backwards and then forwards.
-fn allowance(simulation: &Simulation<'_>) -> Millis {
+pub(crate) fn allowance(simulation: &Simulation<'_>) -> Millis {
     if simulation.is_hurried {
         return 5 * simulation.timeout();
     }
