@@ -199,8 +199,8 @@ impl Rule {
             Rule::LeaderAppendOnly => ["Leader Append-Only", "section 5.3, figure 3",
                 "A leader never overwrites or deletes entries in its log."],
             Rule::ConsistencyCheck => ["The consistency check", "section 5.3",
-                "A follower accepts entries only if it has the entry before them, and acknowledges \
-                 only what matches the leader's log."],
+                "A follower accepts its leader's entries if and only if it has the entry before \
+                 them, and acknowledges only what matches the leader's log."],
             Rule::KeepEntries => ["Only conflicts are deleted", "section 5.3, figure 2",
                 "A node deletes an entry only if it conflicts with one from the leader."],
             Rule::MajorityCommits => ["A majority commits", "section 5.3",

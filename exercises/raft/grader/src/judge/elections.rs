@@ -14,8 +14,21 @@ const END_AFTER_SNAPSHOT: &str = "The last index counts the entries in the snaps
     log is empty, the last term is snapshot.last_term.";
 
 pub(crate) const REFUSES_ITS_LEADER: &str = "The node refuses an AppendEntries of its own term \
-    with prev_log_index 0, which matches every log. Only an older term is a reason to refuse that, \
-    whatever the node's role or vote. Become a follower, restart the timer, and report success.";
+    with prev_log_index 0, which matches every log. Refuse that only if the request's own term is \
+    older, whatever the node's role or vote. Otherwise become a follower, restart the timer, and \
+    report success.";
+
+/// Completes the advice for a miscount. A set of votes that is kept or shared looks like any other
+/// miscount, and may have been filled in an earlier run, so the judge cannot rule it out.
+macro_rules! or_foreign_votes {
+    ($advice:literal) => {
+        concat!(
+            $advice,
+            " Or the votes are kept from an earlier election, or shared between nodes in a global or \
+             class-level variable: start each election with a new set that belongs to this node."
+        )
+    };
+}
 
 /// One node's campaign in one term.
 #[derive(Debug, Default)]
@@ -227,11 +240,17 @@ impl Judge {
             .entry((response.term, candidate))
             .or_default();
         let miscount = if !response.vote_granted {
-            Some("A response counts as a vote only if vote_granted is true.")
+            Some(or_foreign_votes!(
+                "A refusal may be counted: a response is a vote only if vote_granted is true."
+            ))
         } else if !election.voters.insert(voter) && response.term == current {
-            Some("A duplicated response is counted twice. Keep a set of voters, not a number.")
+            Some(or_foreign_votes!(
+                "A duplicated response may be counted twice: keep a set of voters, not a number."
+            ))
         } else if response.term < current {
-            Some("A vote from an earlier term is counted. Ignore responses from other terms.")
+            Some(or_foreign_votes!(
+                "A vote from an earlier term may be counted: ignore responses from other terms."
+            ))
         } else {
             None
         };
@@ -293,9 +312,14 @@ impl Judge {
         } else if let Some(miscount) = election.and_then(|it| it.miscount) {
             miscount
         } else if has_earlier_votes {
-            "Votes from an earlier election are still counted. Start each election with none."
+            "Votes from an earlier election may still be counted, or be shared between nodes: start \
+             each election with a new set that belongs to this node. Or the majority is too small: \
+             it is more than half of all nodes."
         } else {
-            "A majority is more than half of all nodes, and `peers` does not include this one."
+            or_foreign_votes!(
+                "The majority may be too small: it is more than half of all nodes, and `peers` does \
+                 not include this one."
+            )
         };
         let seen = match before {
             Role::Follower => format!(

@@ -30,6 +30,7 @@ pub(crate) use custom::Evidence;
 use elections::Election;
 pub(crate) use elections::REFUSES_ITS_LEADER;
 use replication::Leadership;
+pub(crate) use replication::{REFUSES_OLD_ENTRIES, has_old_entries};
 use timers::Timers;
 pub(crate) use tree::Position;
 use tree::Tree;

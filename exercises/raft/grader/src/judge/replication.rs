@@ -15,6 +15,11 @@ const TERM_OF_SNAPSHOT: &str = "The term of the last entry in the snapshot is sn
 const TAIL_KEPT: &str = "As a follower, this node has replaced an entry and kept the ones after \
     it. Remove a conflicting entry and all that follow it (R4).";
 
+pub(crate) const REFUSES_OLD_ENTRIES: &str = "The request that is not accepted carries entries of \
+    earlier terms, which a leader must send too. Compare current_term only with the term of the \
+    request, not with those of its entries. Answer every request of the current term, and accept it \
+    if the previous entry matches, whatever the node's role or vote. Index 0 always matches.";
+
 /// A term that has a leader.
 #[derive(Debug)]
 pub(super) struct Leadership {
@@ -71,6 +76,11 @@ pub(super) fn span(request: &AppendEntries) -> (Position, Position) {
         previous,
         Position::new(previous.index + request.entries.len() as Index, term),
     )
+}
+
+/// Whether `request` carries entries from before its own term.
+pub(crate) fn has_old_entries(request: &AppendEntries) -> bool {
+    request.entries.iter().any(|it| it.term < request.term)
 }
 
 impl Judge {
@@ -408,6 +418,11 @@ impl Judge {
         }
         let mistake = if previous.index == view.disk.snapshot.last_index {
             TERM_OF_SNAPSHOT
+        } else if has_old_entries(request) {
+            "The request carries entries of earlier terms, which is no reason to refuse it. Or the \
+             node compares the wrong entry, or compares with the term of the request and not with \
+             prev_log_term (R3). Or it deletes entries even without a conflict: when it stops \
+             leading, votes or follows a new leader, or after a late request."
         } else if previous.term < term {
             "The node deletes entries even without a conflict: when it stops leading, votes or follows \
              a new leader, or after a late request. If it still has the entry, it compares the wrong \

@@ -5,7 +5,8 @@
 
 use course_api::{Millis, NodeId, TICK, Term};
 
-use super::{Judge, REFUSES_ITS_LEADER, Role};
+use super::replication::span;
+use super::{Judge, REFUSES_ITS_LEADER, REFUSES_OLD_ENTRIES, Role, has_old_entries};
 use crate::message::Message;
 use crate::rule::{Rule, Verdict};
 
@@ -18,9 +19,9 @@ const MAX_TICKS: u64 = 50;
 pub(super) struct Timers {
     ticks: u64,
     last_tick: Option<Millis>,
-    /// When the node last had to restart its election timer, what it did then, and the mistake
-    /// if it has not restarted it.
-    pub(super) restarted: Option<(Millis, &'static str, &'static str)>,
+    /// When the node last had to restart its election timer, what it did then, and the rule and
+    /// the mistake if it has not restarted it.
+    pub(super) restarted: Option<(Millis, &'static str, Rule, &'static str)>,
     /// A newer term that it was told, the kind of the message, and `ticks` at that moment.
     told: Option<(Term, &'static str, u64)>,
 }
@@ -71,13 +72,13 @@ impl Judge {
             Message::RequestVote(_) => term > view.term,
             _ => message.role() == Some(Role::PreCandidate) && view.role != Role::PreCandidate,
         };
-        if let Some((time, what, mistake)) = view.timers.restarted
+        if let Some((time, what, rule, mistake)) = view.timers.restarted
             && has_timed_out
             && self.now < time + TOO_SOON
         {
             let waited = self.now - time;
             let seen = format!("n{node} starts an election only {waited} ms after it {what}");
-            return Rule::ElectionTimer.broken(seen).mistake(mistake).stop();
+            return rule.broken(seen).mistake(mistake).stop();
         }
         let is_ticking = view
             .timers
@@ -91,6 +92,7 @@ impl Judge {
             return Ok(());
         };
         let heard = "heard from its leader";
+        let mut rule = Rule::ElectionTimer;
         let (what, mistake) = match (request, message) {
             (Message::RequestVote(_), Message::RequestVoteResponse(it))
                 if it.vote_granted && !self.votes.contains_key(&(term, node)) =>
@@ -98,9 +100,29 @@ impl Judge {
                 ("voted", "Granting a vote must reset the election timer.")
             }
             (Message::AppendEntries(request), Message::AppendEntriesResponse(response))
+                if !response.success
+                    && has_old_entries(request)
+                    && self.tree.contains(view.certain, span(request).0) =>
+            {
+                // The refusal is the first thing that is wrong, whatever the timer does.
+                rule = Rule::ConsistencyCheck;
+                ("refused entries that fit its log", REFUSES_OLD_ENTRIES)
+            }
+            (Message::AppendEntries(request), Message::AppendEntriesResponse(response))
                 if request.prev_log_index == 0 && !response.success =>
             {
                 ("refused its leader", REFUSES_ITS_LEADER)
+            }
+            (Message::AppendEntries(request), Message::AppendEntriesResponse(response))
+                if !response.success && request.prev_log_term < term =>
+            {
+                (
+                    "refused its leader",
+                    "Only the term of a request tells whether it is out of date: a leader also names \
+                     and sends entries of earlier terms. Every AppendEntries of the current term must \
+                     reset the follower's election timer, even one that it refuses. A candidate must \
+                     first become a follower.",
+                )
             }
             (Message::AppendEntries(_), Message::AppendEntriesResponse(_)) => (
                 heard,
@@ -114,7 +136,7 @@ impl Judge {
             ),
             _ => return Ok(()),
         };
-        view.timers.restarted = Some((self.now, what, mistake));
+        view.timers.restarted = Some((self.now, what, rule, mistake));
         Ok(())
     }
 }

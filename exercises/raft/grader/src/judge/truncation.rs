@@ -8,11 +8,17 @@ use std::rc::Rc;
 
 use course_api::{AppendEntries, Index, NodeId};
 
-use super::replication::span;
+use super::replication::{has_old_entries, span};
 use super::{Judge, Position, acknowledged};
 use crate::Stage;
 use crate::message::Message;
 use crate::rule::{Rule, Verdict};
+
+/// A node that refuses entries of earlier terms may still have the entry before them.
+const REFUSED_OR_DELETED: &str = "The request carries entries of earlier terms, which is no reason \
+    to refuse it. Or the follower compares the wrong entry. Or it has deleted too much, such as \
+    everything after commit_index, or entries that only conflict with the term of the request. Delete \
+    only from the first entry whose term differs from that of the new entry at its index.";
 
 /// A kind of request that some engines wrongly answer by truncating their log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -173,8 +179,15 @@ impl Judge {
             if self.diagnosis == Some(trigger) {
                 let seen =
                     format!("n{node} had {missing}, which no leader has replaced, but {sign}");
-                let violation = Rule::KeepEntries.broken(seen);
-                return violation.mistake(trigger.mistake()).stop();
+                let mistake = match self.handling.as_deref() {
+                    Some(Message::AppendEntries(it))
+                        if has_old_entries(it) && span(it).0 == missing =>
+                    {
+                        REFUSED_OR_DELETED
+                    }
+                    _ => trigger.mistake(),
+                };
+                return Rule::KeepEntries.broken(seen).mistake(mistake).stop();
             }
         }
         Ok(())

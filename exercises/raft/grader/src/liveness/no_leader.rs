@@ -6,7 +6,7 @@ use super::repair::LEADER_IS_SILENT;
 use super::traffic::{Diagnosis, newest};
 use crate::Stage;
 use crate::cluster::Envelope;
-use crate::judge::{Evidence, Position, Role, acknowledged};
+use crate::judge::{Evidence, Position, REFUSES_OLD_ENTRIES, Role, acknowledged, has_old_entries};
 use crate::message::Message;
 use crate::nodes::names;
 use crate::rule::Rule;
@@ -317,6 +317,17 @@ fn leaders_change(sent: &[&Envelope], leaders: [&Envelope; 2]) -> Symptom {
         );
         return (what, LEADER_IS_SILENT, Clue::showing([request]));
     };
+    let is_answered = sent.iter().any(|it| {
+        (it.origin.from, it.to) == (node, leader)
+            && it.is_response()
+            && (heartbeat.place..request.place).contains(&it.place)
+    });
+    if !is_answered
+        && matches!(&*heartbeat.message, Message::AppendEntries(it) if has_old_entries(it))
+    {
+        let clue = Clue::receiver_of(heartbeat, "does not answer its leader's request");
+        return (what.to_owned(), REFUSES_OLD_ENTRIES, clue.and([request]));
+    }
     let silence = request.time - heartbeat.time;
     if silence < SHORTEST_TIMEOUT {
         let fault =

@@ -4,7 +4,7 @@ use course_api::{AppendEntries, NodeId};
 
 use super::traffic::newest;
 use crate::cluster::Envelope;
-use crate::judge::{REFUSES_ITS_LEADER, acknowledged};
+use crate::judge::{REFUSES_ITS_LEADER, REFUSES_OLD_ENTRIES, acknowledged, has_old_entries};
 use crate::message::Message;
 use crate::simulation::{Network, Simulation};
 use crate::story::Clue;
@@ -161,14 +161,25 @@ impl Simulation<'_> {
             let mistake = "The request begins inside the follower's snapshot. The follower must \
                            skip the entries that the snapshot covers, and accept the rest.";
             (mistake, refuses("begins inside its snapshot"))
+        } else if previous == 0 && has_old_entries(append) {
+            (
+                REFUSES_OLD_ENTRIES,
+                refuses("begins at the start of the log"),
+            )
         } else if previous == 0 {
             (
                 REFUSES_ITS_LEADER,
                 refuses("begins at the start of the log"),
             )
         } else if has_previous {
-            let mistake = "The follower compares the wrong entry with prev_log_term, or has not \
-                           kept the entries that it acknowledged.";
+            let mistake = if has_old_entries(append) {
+                "The request carries entries of earlier terms, which is no reason to refuse it. Or \
+                 the follower compares the wrong entry with prev_log_term, or has not kept the \
+                 entries that it acknowledged."
+            } else {
+                "The follower compares the wrong entry with prev_log_term, or has not kept the \
+                 entries that it acknowledged."
+            };
             (
                 mistake,
                 refuses(&format!(

@@ -91,3 +91,67 @@ fn a_wrong_deletion_is_blamed_in_a_scenario_and_in_a_seed() {
         }
     }
 }
+
+#[test]
+fn clients_that_keep_asking_must_not_prevent_an_election() {
+    let Some(project) = Project::python() else {
+        return;
+    };
+    let reply = "self.io.reply(command, NotLeader";
+    let (writes, reads) = (
+        "raft.2 --scenario commands",
+        "raft.6 --scenario retry-elsewhere",
+    );
+    for (condition, case) in [
+        ("self.leader", writes),
+        ("self.role is Role.FOLLOWER and not self.leader", writes),
+        ("self.role is Role.CANDIDATE", writes),
+        ("type(command.operation).__name__ == 'Get'", reads),
+    ] {
+        let code = format!("if {condition}: self.restart_election_timer()\n            {reply}");
+        project.write("raft.py", &edited(PYTHON, reply, &code));
+        let says = ["Rule: A leader emerges", "clients keep asking", "`request`"];
+        project.expect(&format!("check {case}"), 1, &says);
+    }
+}
+
+#[test]
+fn refusing_entries_of_earlier_terms_is_not_blamed_on_the_timer() {
+    let Some(project) = Project::python() else {
+        return;
+    };
+    let is_old = "any(it.term < term for it in request.entries)";
+    let (term_check, log_check) = ("request.term < term:", "not self.contains(request.prev");
+    for (check, link, scenario) in [
+        (term_check, " or", "catch-up"),
+        (log_check, " or", "catch-up"),
+        (log_check, " or", "diverging-logs"),
+        (term_check, ": return\n        if", "split-vote"),
+    ] {
+        let engine = edited(PYTHON, check, &format!("{is_old}{link} {check}"));
+        let engine = edited(&engine, "match_index=hint", "match_index=max(hint, 0)");
+        project.write("raft.py", &engine);
+        let command = format!("check raft.2 --scenario {scenario}");
+        let report = project.expect(&command, 1, &["entries of earlier terms"]);
+        assert!(!report.contains("timer"), "{report}");
+    }
+}
+
+#[test]
+fn advice_for_a_miscount_covers_votes_that_the_nodes_share() {
+    let Some(project) = Project::python() else {
+        return;
+    };
+    let engine = edited(PYTHON, "self.votes: set[int] = set()", "");
+    let engine = edited(&engine, "def __init__", "votes = set()\n    def __init__");
+    for (reset, scenario) in [
+        ("pass", "two-candidates"),
+        ("pass", "half-the-votes"),
+        ("self.votes.clear()", "two-candidates"),
+    ] {
+        let code = format!("{reset}; self.votes.add(self.id)");
+        project.write("raft.py", &edited(&engine, "self.votes = {self.id}", &code));
+        let says = ["A majority elects", "shared between nodes", "a new set"];
+        project.expect(&format!("check raft.1 --scenario {scenario}"), 1, &says);
+    }
+}
