@@ -88,6 +88,9 @@ fn section(task: &TaskScore, options: &GradeOptions) -> Result<String, Failure> 
             );
         }
     }
+    if let Some(version) = &task.interpreter {
+        let _ = writeln!(html, "<p>Run with {}.</p>", escape(version));
+    }
     html += match task.state {
         State::Missing => "<p>No answer to this task was found.</p>\n",
         State::NotBegun => "<p>This file is the unchanged starter.</p>\n",
@@ -98,6 +101,11 @@ fn section(task: &TaskScore, options: &GradeOptions) -> Result<String, Failure> 
         }
         State::Tried => "",
     };
+    if let Some(errors) = &task.doubtful_errors {
+        html += "<p>If you do not get this error, tell your teacher which version of the language \
+                 you use:</p>\n";
+        html += &explanation::verbatim(errors, options);
+    }
     match (task.state, &task.why) {
         (State::Broken, Some(why)) => html += &explanation::verbatim(why, options),
         (State::Tried | State::NotGraded, _) => html += &claims(task, options)?,

@@ -37,7 +37,13 @@ pub(super) fn results(score: &Score, options: &GradeOptions) -> String {
             score.claims
         ),
     };
-    let output = [vec![summary], remarks].concat().join("\n");
+    let versions = score
+        .interpreters()
+        .into_iter()
+        .map(|it| format!("Run with {it}."));
+    let output = [vec![summary], versions.collect(), remarks]
+        .concat()
+        .join("\n");
     let results = json!({
         "score": points(options.weights.earned(&score.tasks)),
         "output": output,

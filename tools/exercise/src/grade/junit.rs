@@ -12,6 +12,12 @@ pub(crate) fn junit(scores: &Scores, now: SystemTime) -> Result<String, Serializ
     let mut report = Report::new("exercises");
     for score in &scores.students {
         let mut suite = TestSuite::new(&score.student);
+        suite.add_properties(
+            score
+                .interpreters()
+                .into_iter()
+                .map(|it| ("interpreter", it)),
+        );
         for task in &score.tasks {
             suite.add_test_cases(task.claims.iter().map(|claim| case(task, claim)));
         }

@@ -5,7 +5,7 @@
 //! | sort the files by student | `handed_in`, `students`, `names`, `class_list`, `groups` |
 //! | find the answers | `search`, `known`, `engines`, `versions`, `copies` |
 //! | test the chapters' tasks and programs | `build`, `witness`, `crates` |
-//! | test the course's engines | `stages`, `programs`, `project`, `errors` |
+//! | test the course's engines | `stages`, `programs`, `project`, `errors`, `interpreter` |
 //! | report | `results`, `scores`, `weights`, `table`, `csv`, `junit`, `gradescope` |
 //!
 //! The book's own solutions are graded first. All claims must hold for them. Otherwise something is
@@ -24,6 +24,7 @@ mod errors;
 mod gradescope;
 mod groups;
 mod handed_in;
+mod interpreter;
 mod junit;
 mod known;
 mod names;

@@ -14,7 +14,7 @@ use super::project::{Library, Project};
 use super::results::Interim;
 use super::scores::{State, TaskScore};
 use super::search::{Answer, listed};
-use super::{GradeOptions, copies, errors, stages};
+use super::{GradeOptions, copies, errors, interpreter, stages, versions};
 use crate::course::{Language, Program, Trial, quoted};
 use crate::failure::Failure;
 use crate::progress;
@@ -50,6 +50,19 @@ struct Way<'a> {
     command: String,
     /// `None` for a command that names no file of the submission.
     answer: Option<&'a Answer<'a>>,
+}
+
+impl Way<'_> {
+    fn interpreter(&self) -> Option<String> {
+        let is_script =
+            |it: &&Answer<'_>| Path::new(&it.name).extension().is_some_and(|it| it == "sh");
+        let script = self
+            .answer
+            .filter(is_script)
+            .and_then(|it| it.text.as_deref().ok());
+        let commands = format!("{}\n{}", self.command, script.unwrap_or_default());
+        interpreter::version(&commands, &self.folder)
+    }
 }
 
 pub(super) struct Programs<'a> {
@@ -186,7 +199,11 @@ impl Programs<'_> {
             return Ok(None);
         }
         let untried = |way: &Way<'_>, state, why: &str, notes| {
-            let task = |stage| TaskScore::untried(stage, way.answer, state, Some(why.to_owned()));
+            let version = way.interpreter();
+            let task = |stage| TaskScore {
+                interpreter: version.clone(),
+                ..TaskScore::untried(stage, way.answer, state, Some(why.to_owned()))
+            };
             let tasks = self.stages.iter().map(task).collect();
             Some(Graded { tasks, notes })
         };
@@ -206,6 +223,20 @@ impl Programs<'_> {
                 let found = listed(&student.sources);
                 let why = format!("found {found}, but --run starts no engine: {line}");
                 return untried(way, State::NotGraded, &why, Vec::new());
+            }
+            // A typo in an outdated version must not hold up the mark of the final one.
+            let is_outdated = |it: &Answer<'_>| versions::is_discarded(&it.file);
+            let matters =
+                !way.answer.is_some_and(is_outdated) || student.engines().all(is_outdated);
+            let doubtful = failed
+                .iter()
+                .find(|it| matters && interpreter::may_start_with_newer(&it.1));
+            if let Some((way, errors)) = doubtful {
+                let mut graded = untried(way, State::NotGraded, errors, Vec::new())?;
+                for task in &mut graded.tasks {
+                    task.doubt_interpreter(errors);
+                }
+                return Some(graded);
             }
             let note = format!("the engine does not start: {line}");
             untried(way, State::Broken, errors, vec![note])
@@ -275,8 +306,16 @@ impl Programs<'_> {
         };
         let mut tasks =
             stages::score_each(self.stages, answer, copied, run, self.options, self.interim)?;
-        // An engine may import a package only when it first needs it.
+        let version = way.interpreter();
         for task in &mut tasks {
+            task.interpreter.clone_from(&version);
+            let mut whys = task.claims.iter().filter_map(|it| it.why.as_deref());
+            task.doubtful_errors = whys.find_map(interpreter::missing_function);
+            task.doubt_failures(|why| {
+                let error = interpreter::missing_function(why)?;
+                Some(interpreter::doubt(version.as_deref(), &error))
+            });
+            // An engine may import a package only when it first needs it.
             task.doubt_failures(|why| errors::missing_package(why, &student.code));
         }
         let mut notes = Vec::new();

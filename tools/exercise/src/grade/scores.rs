@@ -3,13 +3,15 @@
 //! Each claim is worth one point. Tasks that were not submitted still count towards the maximum
 //! score.
 
-use std::path::PathBuf;
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
 use std::rc::Rc;
 
 use catalogue::{Claim, Task, Wrong};
 use serde::{Serialize, Serializer};
 
 use super::handed_in::Student;
+use super::interpreter;
 use super::known::Likeness;
 use super::search::{Answer, listed};
 use super::witness::Trial;
@@ -74,6 +76,13 @@ pub(crate) struct TaskScore {
     pub(crate) claims: Vec<ClaimScore>,
     /// Why claims were not tested: the compiler's errors, for example.
     pub(crate) why: Option<String>,
+    /// The version of the interpreter or compiler, if it is known.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) interpreter: Option<String>,
+    /// Errors that a newer interpreter may not have. Unlike other reasons for an open mark, they
+    /// are shown to the student.
+    #[serde(skip)]
+    pub(crate) doubtful_errors: Option<String>,
     /// The other versions that were graded, each with its score.
     #[serde(skip)]
     pub(crate) others: Vec<String>,
@@ -135,6 +144,13 @@ impl Score {
         notes: Vec<String>,
     ) -> Self {
         for task in &mut tasks {
+            // A feature that is unstable here may be stable in the student's Rust.
+            if task.state == State::Broken
+                && let Some(errors) = task.why.take_if(|it| it.contains("error[E0658]"))
+            {
+                task.interpreter = interpreter::version("rustc", Path::new("."));
+                task.doubt_interpreter(&errors);
+            }
             let misfit = student.misfit.as_ref().filter(|_| task.held == 0);
             // An answer that was not found may still have been handed in.
             let is_absent = matches!(task.state, State::Missing | State::NotBegun);
@@ -173,6 +189,13 @@ impl Score {
             (0, Some(percent)) => format!("{held} (weighted: {percent} %)"),
             (open, _) => format!("{held}, {open} not graded"),
         }
+    }
+
+    pub(super) fn interpreters(&self) -> BTreeSet<&str> {
+        self.tasks
+            .iter()
+            .filter_map(|it| it.interpreter.as_deref())
+            .collect()
     }
 
     /// Everything that the teacher should check: work that was not graded, copies, and the notes.
@@ -333,10 +356,16 @@ impl TaskScore {
         self.claims = claims;
     }
 
+    /// Records that the answer does not start, perhaps because the interpreter is too old.
+    pub(super) fn doubt_interpreter(&mut self, errors: &str) {
+        self.leave_open(&interpreter::doubt(self.interpreter.as_deref(), errors));
+        self.doubtful_errors = Some(shortened(errors));
+    }
+
     /// Records that no claim could be tested.
     pub(super) fn leave_open(&mut self, why: &str) {
         (self.state, self.why) = (State::NotGraded, Some(shortened(why)));
-        self.held = 0;
+        (self.held, self.doubtful_errors) = (0, None);
         for claim in &mut self.claims {
             (claim.holds, claim.is_graded) = (false, false);
         }

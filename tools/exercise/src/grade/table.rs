@@ -35,6 +35,17 @@ pub(crate) fn show(scores: &Scores) {
         say!("{}{cells}  {total}", padded(&shown(&score.name), longest));
     }
     say!("\n-  not handed in    .  not started    !  does not compile or start    ?  not graded");
+    let versions: BTreeSet<_> = scores
+        .students
+        .iter()
+        .flat_map(Score::interpreters)
+        .collect();
+    if !versions.is_empty() {
+        say!(
+            "\nRun with: {}",
+            shown(&Vec::from_iter(versions).join("; "))
+        );
+    }
     say_notes(scores);
     say_misconceptions(scores);
 }
