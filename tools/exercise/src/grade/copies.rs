@@ -5,10 +5,11 @@ use std::path::Path;
 
 use super::engines::Form;
 use super::handed_in::Student;
+use super::known::{Known, STAGES};
 use super::names;
 use super::search::{Answer, listed, read_answer};
 use crate::code;
-use crate::course::Language;
+use crate::course::{LANGUAGES, Language};
 
 /// Students who write fewer characters of code than this may well write the same ones.
 const TELLING: usize = 300;
@@ -58,6 +59,50 @@ pub(super) fn essence(name: &str, text: &str) -> String {
 pub(super) fn stage_of(language: &Language, text: &str) -> Option<u32> {
     let own = essence(language.file, text);
     (1..=6).rfind(|stage| own == essence(language.file, &language.solution_up_to(*stage)))
+}
+
+/// The numbers of the tasks, or stages, for which this answer has most of our solution.
+pub(super) fn borrowed(answer: &Answer<'_>, known: &Known<'_>) -> Vec<u32> {
+    let text = answer.text.as_deref().unwrap_or_default();
+    if !answer.task.is_stage() {
+        let comments = |text: &str| {
+            text.lines()
+                .map(str::trim)
+                .filter(|it| it.starts_with("//"))
+                .collect()
+        };
+        let (before, after) = (&known.starter, &known.solution);
+        let is_like = has_most(text, before, after, comments)
+            || is_telling(after, before) && has_most(text, before, after, |it| essence("", it));
+        return Vec::from_iter(is_like.then_some(answer.task.about.number));
+    }
+    let extension = Path::new(&answer.name).extension();
+    let language = LANGUAGES
+        .iter()
+        .find(|it| Path::new(it.file).extension() == extension);
+    let ours = |stage: u32| match (language, stage) {
+        (Some(it), 0) => it.starter.to_owned(),
+        (Some(it), _) => it.solution_up_to(stage),
+        (None, 0) => known.starter.clone(),
+        (None, _) => STAGES[stage as usize - 1].to_owned(),
+    };
+    // Rust is read as C, because its lexer rejects a line with an open bracket.
+    let code = |text: &str| essence(language.map_or("", |it| it.file), text);
+    (1..=6)
+        .filter(|it| has_most(text, &ours(it - 1), &ours(*it), code))
+        .collect()
+}
+
+/// Whether `text` has over half of the lines that `after` adds to `before`, by their length. Only
+/// the `part` of each text is compared.
+fn has_most(text: &str, before: &str, after: &str, part: impl Fn(&str) -> String) -> bool {
+    let (text, before, whole) = (part(text), part(before), part(after));
+    let added = after
+        .lines()
+        .map(part)
+        .filter(|it| whole.contains(it) && !before.contains(it));
+    let (found, absent): (String, String) = added.partition(|it| text.contains(it));
+    found.len() > absent.len()
 }
 
 /// Whether an answer in Rust adds so much to its starter that the same code means a copy. All

@@ -14,7 +14,7 @@ use crate::failure::Failure;
 use crate::text;
 
 /// The book's solutions to the stages of the course.
-const STAGES: [&str; 6] = [
+pub(super) const STAGES: [&str; 6] = [
     course_file!("stages/1/solution.rs"),
     course_file!("stages/2/solution.rs"),
     course_file!("stages/3/solution.rs"),

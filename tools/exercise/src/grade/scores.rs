@@ -388,7 +388,22 @@ impl TaskScore {
             why: why.map(|why| shortened(&why)),
             ..TaskScore::default()
         };
-        score.set_claims(claims.collect());
+        let mut claims: Vec<_> = claims.collect();
+        // Failed claims stay failed, so another version that is as good settles the mark.
+        if let Some(copy) = answer.filter(|it| {
+            it.likeness == Likeness::Neither && it.borrowed.contains(&task.about.number)
+        }) {
+            let why = format!(
+                "{} has most of the book's solution, and is not the only version. Remove the ones \
+                 that do not count",
+                copy.file.display()
+            );
+            for claim in claims.iter_mut().filter(|it| it.holds) {
+                claim.holds = false;
+                claim.leave_open(&why);
+            }
+        }
+        score.set_claims(claims);
         score
     }
 }

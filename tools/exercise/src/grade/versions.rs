@@ -8,7 +8,7 @@ use catalogue::FOLDER;
 
 use super::engines::{self, Form};
 use super::handed_in::Student;
-use super::known::Likeness;
+use super::known::{Known, Likeness};
 use super::scores::TaskScore;
 use super::search::{Answer, listed, read_answer};
 use super::{copies, names};
@@ -33,7 +33,7 @@ impl<'a> Version<'a> {
 }
 
 /// Gives the student the versions among `all`, the files that answer one task.
-pub(super) fn keep<'a>(mut all: Vec<Answer<'a>>, student: &mut Student<'a>) {
+pub(super) fn keep<'a>(mut all: Vec<Answer<'a>>, known: &Known<'_>, student: &mut Student<'a>) {
     let mut other_code = student
         .code
         .iter()
@@ -46,7 +46,14 @@ pub(super) fn keep<'a>(mut all: Vec<Answer<'a>>, student: &mut Student<'a>) {
     }
     all.sort_by_key(|it| it.file.as_os_str().len());
     let (mut begun, starters): (Vec<_>, Vec<_>) = all.into_iter().partition(Answer::is_begun);
+    let has_choice = has_other_engine || begun.len() + starters.len() > 1;
+    for answer in begun.iter_mut().filter(|_| has_choice) {
+        answer.borrowed = copies::borrowed(answer, known);
+    }
     mark_wrappers(&mut begun);
+    if !has_other_engine {
+        trust_likeliest(&mut begun, &starters);
+    }
     let mut versions = with_launchers(begun);
 
     let is_own = |it: &Answer<'_>| {
@@ -95,6 +102,31 @@ fn is_ours(answer: &Answer<'_>) -> bool {
     answer.likeness == Likeness::Solution
 }
 
+/// Students may continue from our solution, so its code is in doubt only beside a file that is more
+/// likely to be their answer.
+fn trust_likeliest(files: &mut [Answer<'_>], starters: &[Answer<'_>]) {
+    let doubt = |it: &Answer<'_>, task: u32| {
+        let path = it.file.to_string_lossy().to_lowercase();
+        let is_aside = path.contains("solution") || !it.name.contains(&it.task.name);
+        if it.borrowed.contains(&task) {
+            1 + u8::from(is_aside)
+        } else {
+            u8::from(!it.is_begun() || is_discarded(&it.file))
+        }
+    };
+    let mut all = [files, starters].concat();
+    all.retain(|it| it.form.is_main() && it.form.is_code() && it.text.is_ok());
+    for file in files {
+        let has_rival = |task: &u32| {
+            let is_rival = |it: &Answer<'_>| {
+                !belong_together(it, file) && doubt(it, *task) < doubt(file, *task)
+            };
+            all.iter().any(is_rival)
+        };
+        file.borrowed = file.borrowed.iter().copied().filter(has_rival).collect();
+    }
+}
+
 /// A few lines of Python that only import our solution are our solution too.
 fn mark_wrappers(files: &mut [Answer<'_>]) {
     for place in 0..files.len() {
@@ -105,9 +137,14 @@ fn mark_wrappers(files: &mut [Answer<'_>]) {
         let mut imported = files
             .iter()
             .filter(|it| is_short && it.path != file.path && mentions(file, it));
+        let borrowed: Vec<_> = imported
+            .clone()
+            .flat_map(|it| it.borrowed.clone())
+            .collect();
         if imported.next().is_some_and(is_ours) && imported.all(is_ours) {
             files[place].likeness = Likeness::Solution;
         }
+        files[place].borrowed.extend(borrowed);
     }
 }
 

@@ -43,6 +43,9 @@ pub(crate) struct Answer<'a> {
     /// The content, or why it cannot be graded.
     pub(crate) text: Result<String, String>,
     pub(crate) likeness: Likeness,
+    /// The numbers of the tasks in which this may be an edited copy of our solution, kept beside
+    /// the real answer.
+    pub(crate) borrowed: Vec<u32>,
 }
 
 impl Answer<'_> {
@@ -179,9 +182,11 @@ impl<'a, 'b> Search<'a, 'b> {
         student.code = self.code;
         student.misfit =
             (self.misfits.first()).map(|it| format!("not recognized as an answer: {it}"));
-        for Known { task, .. } in self.known {
-            let its = self.found.extract_if(.., |it| it.task.key() == task.key());
-            versions::keep(its.collect(), student);
+        for known in self.known {
+            let its = self
+                .found
+                .extract_if(.., |it| it.task.key() == known.task.key());
+            versions::keep(its.collect(), known, student);
         }
         student.notes.dedup();
         student.obstacles = self.obstacles;
@@ -275,6 +280,7 @@ impl<'a, 'b> Search<'a, 'b> {
             form: Form::Rust,
             text,
             likeness,
+            borrowed: Vec::new(),
         });
     }
 
@@ -319,6 +325,7 @@ impl<'a, 'b> Search<'a, 'b> {
                     Ok(text.clone())
                 },
                 likeness,
+                borrowed: Vec::new(),
             });
         }
         is_taken
