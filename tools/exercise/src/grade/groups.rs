@@ -1,6 +1,6 @@
 //! Students who work together: the option `--groups`.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::class_list::{ClassList, Row, Sheet, words};
 use super::handed_in::Student;
@@ -9,6 +9,41 @@ use super::versions;
 
 /// The headers of a column with the groups' own names.
 const LABELS: [&str; 5] = ["group", "group name", "group_name", "pair", "team"];
+
+/// What people, spreadsheets and platforms write for "no group", without the words in `FILLERS`.
+const PLACEHOLDERS: [&str; 22] = [
+    "",
+    "0",
+    "alone",
+    "blank",
+    "default",
+    "empty",
+    "false",
+    "individual",
+    "n a",
+    "na",
+    "nan",
+    "nil",
+    "no",
+    "none",
+    "not",
+    "not in a",
+    "null",
+    "single",
+    "solo",
+    "tbd",
+    "unassigned",
+    "ungrouped",
+];
+const FILLERS: [&str; 6] = ["assigned", "group", "groups", "partner", "team", "yet"];
+
+fn is_placeholder(cell: &str) -> bool {
+    let cell = cell.to_lowercase();
+    let mut words = super::names::words(&cell);
+    // `Group 0` is a group, so the first word always counts.
+    while words.len() > 1 && words.pop_if(|it| FILLERS.contains(it)).is_some() {}
+    !cell.is_empty() && PLACEHOLDERS.contains(&&*words.join(" "))
+}
 
 /// Puts the members of each group in `file` side by side, and adds those who have handed in
 /// nothing. Returns notes for the teacher.
@@ -44,6 +79,18 @@ pub(super) fn assign(
     sheet.check_quotes()?;
     let mut notes = Vec::new();
     for (number, (label, mut names)) in groups(&sheet.rows).into_iter().enumerate() {
+        // Na and Solo are also names.
+        let is_nobody = |it: &str| {
+            is_placeholder(it) && row_of(it).is_none() && places(students, it).is_empty()
+        };
+        let title = if label.is_empty() { &names[0] } else { label };
+        if is_placeholder(label) || is_nobody(title) {
+            notes.extend((names.len() > 1).then(|| {
+                format!("\"{title}\" is taken to mean \"no group\". If it is a group, rename it")
+            }));
+            continue;
+        }
+        names.retain(|it| !is_nobody(it));
         // Moodle and Blackboard name a group's submission after the group.
         let is_of_group = |it: &Student<'_>| it.row.is_none() && words(&it.name) == words(label);
         let of_group = students
@@ -79,6 +126,7 @@ pub(super) fn assign(
                     ));
                 }
             };
+            label.clone_into(&mut students[place].group_name);
             if *students[place].group.get_or_insert(number) != number {
                 return Err(format!(
                     "has \"{name}\" in two groups. Each cell must name one member"
@@ -86,6 +134,7 @@ pub(super) fn assign(
             }
         }
     }
+    notes.dedup();
     students.sort_by_key(|it| it.group);
     Ok(notes)
 }
@@ -123,8 +172,29 @@ pub(super) fn each<'s, 'a>(students: &'s [Student<'a>]) -> impl Iterator<Item = 
     students.chunk_by(Student::works_with)
 }
 
+/// No list has every word for "no group", so this asks about a group that acts like individuals.
+fn doubt(members: &[Student<'_>], scores: &[Score]) -> Option<String> {
+    let name = &members.first()?.group_name;
+    let work = scores.iter().map(|score| {
+        let tasks = score.tasks.iter().filter(|it| it.file.is_some());
+        tasks.map(|it| (&it.code, it.held)).collect::<Vec<_>>()
+    });
+    let distinct: BTreeSet<_> = work.filter(|it| !it.is_empty()).collect();
+    // A name with a number is rarely a placeholder, and partners do upload different versions.
+    let usual = 1 + usize::from(name.contains(char::is_numeric));
+    (!name.is_empty() && distinct.len() > usual).then(|| {
+        format!(
+            "is \"{name}\" a group? Its members handed in different work, but share a mark and a \
+             page. If it is not, empty those cells and grade again"
+        )
+    })
+}
+
 /// Gives all members the best of their scores in each task.
 pub(super) fn share(members: &[Student<'_>], scores: &mut [Score]) {
+    if let Some(note) = doubt(members, scores) {
+        scores[0].notes.push(note);
+    }
     // A note such as "see my partner's upload" must not leave the mark open.
     let standing = |(it, score): (&Student<'_>, &Score)| {
         let has_work = it.unread.is_some()

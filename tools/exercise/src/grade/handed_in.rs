@@ -31,6 +31,8 @@ pub(crate) struct Student<'a> {
     pub(super) is_draft: bool,
     /// A number that the members of a group share.
     pub(super) group: Option<usize>,
+    /// The group's name in the teacher's file, if it has one.
+    pub(super) group_name: String,
     /// The start of the name of the student's feedback page, which tells a platform whose it is.
     pub(super) address: String,
     /// The latest attempt in Blackboard, even if it has no file.
