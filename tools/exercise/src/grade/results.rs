@@ -161,6 +161,8 @@ pub(super) fn grade_class<'a>(
     let seconds = began.elapsed().as_secs();
     eprintln!("It took {seconds} seconds.\n");
     table::show(&scores);
+    let mut rest = scores.students.iter();
+    table::say_misconceptions(groups::each(students).filter_map(|it| rest.nth(it.len() - 1)));
     if let Some(list) = &all.list {
         say!("");
         let (_, lines) = list.fill(&marks(all, &scores, options));

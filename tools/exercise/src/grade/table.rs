@@ -47,7 +47,6 @@ pub(crate) fn show(scores: &Scores) {
         );
     }
     say_notes(scores);
-    say_misconceptions(scores);
 }
 
 /// The name of each column, and its range of tasks.
@@ -108,32 +107,54 @@ fn say_notes(scores: &Scores) {
     }
 }
 
+/// The name of the rule that an engine broke. If an explanation has two, the second is the cause.
+fn rule(why: &str) -> Option<&str> {
+    let cited = why.rsplit_once("\n  Rule:")?.1;
+    cited.split(['(', '.']).next().map(str::trim)
+}
+
 /// Prints what to discuss in class: the misconceptions that the tasks recognize, and other claims
-/// that failed, the most frequent first.
-fn say_misconceptions(scores: &Scores) {
-    let (mut misconceptions, mut others) = (BTreeMap::new(), BTreeMap::new());
-    for score in &scores.students {
-        // One mistake can fail several claims of a student, even in several stages of the course.
+/// that failed, the most frequent first. `scores` has one member of each group.
+pub(super) fn say_misconceptions<'a>(scores: impl Iterator<Item = &'a Score>) {
+    let (mut topics, mut others) = (BTreeMap::<_, Vec<_>>::new(), BTreeMap::new());
+    for score in scores {
         let mut counted = BTreeSet::new();
-        for task in score.tasks.iter().filter(|task| task.has_verdicts()) {
-            for claim in task
-                .claims
-                .iter()
-                .filter(|claim| claim.is_graded && !claim.holds)
-            {
-                let (counts, words) = match &claim.misconception {
-                    Some(misconception) if !counted.insert(misconception) => continue,
-                    Some(misconception) => (&mut misconceptions, misconception),
-                    None => (&mut others, &claim.claim),
-                };
-                *counts.entry((&task.task, words)).or_insert(0) += 1;
+        'tasks: for task in score.tasks.iter().filter(|task| task.has_verdicts()) {
+            let is_stage = task.task.starts_with("raft.");
+            for claim in task.claims.iter().filter(|it| it.is_graded && !it.holds) {
+                match claim.misconception.as_deref() {
+                    Some(words) if counted.insert(words) => {
+                        // The advice on one mistake varies with the run and the language.
+                        let rule = claim.why.as_deref().filter(|_| is_stage).and_then(rule);
+                        topics
+                            .entry(rule.unwrap_or(words))
+                            .or_default()
+                            .push((&task.task, words));
+                    }
+                    Some(_) => {}
+                    None => *others.entry((&task.task, claim.claim.clone())).or_insert(0) += 1,
+                }
+                // An engine's later failures often follow from its first, and their advice misleads.
+                if is_stage {
+                    break 'tasks;
+                }
             }
         }
     }
+    let misconceptions = topics.into_iter().filter_map(|(topic, all)| {
+        let count = |words| all.iter().filter(|it| it.1 == words).count();
+        let (task, words) = *all.iter().max_by_key(|it| count(it.1))?;
+        let line = match count(words) {
+            _ if topic == words => words.to_owned(),
+            same if same == all.len() => format!("{topic}: {words}"),
+            same => format!("{topic}. For {same} of them: {words}"),
+        };
+        Some(((task, line), all.len()))
+    });
     for (title, counts) in [
         (
             "Likely misconceptions, with the number of students:",
-            misconceptions,
+            misconceptions.collect(),
         ),
         ("Other claims that failed:", others),
     ] {
@@ -144,7 +165,7 @@ fn say_misconceptions(scores: &Scores) {
             say!("\n{title}");
         }
         for ((task, words), count) in counts.into_iter().take(MAX_LINES) {
-            let line = indented(words, 9 + task.len());
+            let line = indented(&shown(&words), 9 + task.len());
             say!("  {count:>3}  {task}  {}", line.trim_start());
         }
     }
