@@ -62,13 +62,35 @@ impl<'a> Builder<'a, '_> {
         // one at a time.
         for answer in open {
             let compiled = self.attempt(&ready, std::slice::from_ref(&answer))?;
-            let came = verdict(answer.0, &compiled).unwrap_or_else(|| why(&compiled));
+            let came = match verdict(answer.0, &compiled) {
+                Some(came) => came,
+                None => self
+                    .fault_of_book(&ready, answer.0)?
+                    .unwrap_or_else(|| why(&compiled)),
+            };
             built.push((answer.0, came));
             if let Some((_, Built::Ready(_))) = built.last() {
                 ready.push(answer);
             }
         }
         Ok(built)
+    }
+
+    /// Compiles our solution in place of an answer. Errors in other files, such as the starters,
+    /// are the student's only if that works.
+    fn fault_of_book(&self, ready: &[Text<'a>], task: &Task) -> Result<Option<Built>, Failure> {
+        let ours = self.known.iter().filter(|it| it.task.key() == task.key());
+        let ours: Vec<_> = ours.map(|it| (it.task, it.solution.clone())).collect();
+        let compiled = self.attempt(ready, &ours)?;
+        let error = compiled
+            .errors()
+            .next()
+            .map_or(&compiled.cargo_output, |it| &it.rendered);
+        let why = format!("the book's own code does not compile: {error}");
+        Ok(compiled
+            .program(task)
+            .is_none()
+            .then_some(Built::Unclear(why)))
     }
 
     /// Compiles the tests for the answers in `open`. The answers in `ready` are already compiled,
