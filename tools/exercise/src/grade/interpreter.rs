@@ -30,10 +30,8 @@ const UNKNOWN: [&str; 12] = [
     "error[E0658]",
 ];
 /// Mistakes that no version accepts.
-const MISTAKES: [&str; 7] = [
+const MISTAKES: [&str; 5] = [
     "was never closed",
-    "SyntaxError: unmatched",
-    "SyntaxError: expected ':'",
     "module 'course'",
     "not used",
     "unexpected EOF",
@@ -86,10 +84,13 @@ pub(super) fn version(commands: &str, folder: &Path) -> Option<String> {
 /// syntax as it does a typo.
 pub(super) fn may_start_with_newer(errors: &str) -> bool {
     let line = errors::quote(errors);
-    UNKNOWN.iter().any(|it| errors.contains(it)) && !MISTAKES.iter().any(|it| line.contains(it))
+    // Before Python 3.12, a quote inside an f-string ends it, and any error can follow.
+    let has_f_string = errors.contains("f\"") || errors.contains("(f'");
+    UNKNOWN.iter().any(|it| errors.contains(it))
+        && (has_f_string || !MISTAKES.iter().any(|it| line.contains(it)))
 }
 
-/// The error of a running engine about a function that a newer standard library may have.
+/// Names the function that a running engine lacks, if a newer standard library may have it.
 pub(super) fn missing_function(why: &str) -> Option<String> {
     // The grader wraps its paragraphs.
     let text = why.split_whitespace().collect::<Vec<_>>().join(" ");
@@ -115,8 +116,8 @@ pub(super) fn missing_function(why: &str) -> Option<String> {
 /// Tells the teacher why `errors` leave a mark open.
 pub(super) fn doubt(version: Option<&str>, errors: &str) -> String {
     format!(
-        "the code may need a newer version than {}: {}. Grade again with one or, if this is the \
-         student's mistake, enter the mark yourself",
+        "the code may need a newer version than {}: {}. Grade again with a newer one, or \
+         enter the mark yourself if the mistake is the student's",
         version.unwrap_or("this machine has"),
         errors::quote(errors)
     )

@@ -319,6 +319,16 @@ impl Programs<'_> {
             task.doubt_failures(|why| errors::missing_package(why, &student.code));
         }
         let mut notes = Vec::new();
+        // The explanation of a crash lacks the error, which could tell whether the version matters.
+        let mut whys = tasks
+            .iter()
+            .flat_map(|it| &it.claims)
+            .flat_map(|it| &it.why);
+        if let Some(version) = version
+            && whys.any(|it| it.contains("(exit"))
+        {
+            notes.push(format!("the engine crashes with {version}. Run `check` on it to see whether it needs a newer version"));
+        }
         let is_as_told = self.options.run.is_none()
             || way
                 .answer
