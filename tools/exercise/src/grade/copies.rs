@@ -170,7 +170,17 @@ fn engines(student: &Student<'_>) -> Vec<String> {
 
 #[cfg(test)]
 mod tests {
-    use super::essence;
+    use super::{STAGES, essence, has_most};
+
+    #[test]
+    fn an_independent_engine_is_not_taken_for_an_edited_solution() {
+        let own = course_file!("grader/engines/second.rs");
+        let earlier = [course_file!("starter.rs")].into_iter().chain(STAGES);
+        for (before, after) in earlier.zip(STAGES) {
+            let is_like = |text: &str| has_most(text, before, after, |it| essence("", it));
+            assert!(is_like(&STAGES[5].replace("votes", "ballots")) && !is_like(own));
+        }
+    }
 
     #[test]
     fn comments_and_layout_do_not_count_but_strings_do() {

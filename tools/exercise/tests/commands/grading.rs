@@ -554,3 +554,36 @@ fn being_held_up_changes_no_mark_and_being_killed_leaves_the_claim_open() {
         &[r#"tests="10""#, r#"failures="1" errors="3""#],
     );
 }
+
+#[test]
+fn an_edited_solution_or_a_newer_rust_leaves_the_mark_open() {
+    let tiny = Tiny::new();
+    let solution = tiny.read("exercises/01-tiny/tasks/double/solution.rs");
+    class(
+        &tiny,
+        &[
+            ("anna/double.rs", WRONG),
+            ("anna/given/double.rs", &solution.replace("* 2", "* 2 * 1")),
+            (
+                "ben/double.rs",
+                &answer("std::intrinsics::wrapping_mul(number, 2)"),
+            ),
+        ],
+    );
+    let (_, said) = tiny.run("grade class 01.1");
+    assert_says(&said, &["anna ?", "ben ?", "rustc 1."]);
+}
+
+#[test]
+fn a_starter_that_does_not_compile_leaves_the_mark_open() {
+    let tiny = Tiny::new();
+    tiny.replace(
+        "exercises/01-tiny/tasks/triple/starter.rs",
+        "todo!",
+        "absent!",
+    );
+    class(&tiny, &[("anna/double.rs", RIGHT)]);
+    let (code, said) = tiny.run("grade class 01");
+    assert_says(&said, &["anna ?", "the book's own code does not compile"]);
+    assert_eq!(code, 1);
+}

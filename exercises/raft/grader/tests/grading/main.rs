@@ -2,6 +2,7 @@
 
 #![cfg(all(unix, feature = "programs"))]
 
+mod doubts;
 mod feedback;
 mod gradebook;
 mod gradescope;

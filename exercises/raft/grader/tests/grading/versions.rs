@@ -17,10 +17,13 @@ fn the_best_version_counts_whatever_it_is_called() {
     let teacher = Teacher::of(&[
         ("anna/raft.py", &wrong()),
         ("anna/raft_final.py", &right()),
-        ("ben/raft.py", "import course\ncourse.serve("),
+        ("ben/raft.py", &format!("{}(", right())),
         ("ben/old/raft.py", &right()),
         ("chris/run.sh", "python3 raft.py"),
-        ("chris/raft.py", &idle()),
+        (
+            "chris/raft.py",
+            &right().replace("serve(Raft)", "serve(None)"),
+        ),
         ("chris/raft_final.py", &right()),
     ]);
     let says = [

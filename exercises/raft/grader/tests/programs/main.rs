@@ -359,7 +359,7 @@ fn a_teacher_grades_projects_and_single_files() {
     );
     project.write("class/anna/unpacked/course.py", &project.read("course.py"));
     project.write("class/ben_12_345_raft.py", PYTHON);
-    project.write("class/chris/raft.py", "def (");
+    project.write("class/chris/raft.py", "print(");
     project.write("class/dora/.hidden", "");
     let says = [
         "ben: copied from the book's solution",
