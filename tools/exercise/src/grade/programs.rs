@@ -309,8 +309,8 @@ impl Programs<'_> {
         let version = way.interpreter();
         for task in &mut tasks {
             task.interpreter.clone_from(&version);
-            let mut whys = task.claims.iter().filter_map(|it| it.why.as_deref());
-            task.doubtful_errors = whys.find_map(interpreter::missing_function);
+            let mut reasons = task.claims.iter().filter_map(|it| it.why.as_deref());
+            task.doubtful_errors = reasons.find_map(interpreter::missing_function);
             task.doubt_failures(|why| {
                 let error = interpreter::missing_function(why)?;
                 Some(interpreter::doubt(version.as_deref(), &error))
@@ -320,12 +320,12 @@ impl Programs<'_> {
         }
         let mut notes = Vec::new();
         // The explanation of a crash lacks the error, which could tell whether the version matters.
-        let mut whys = tasks
+        let mut reasons = tasks
             .iter()
             .flat_map(|it| &it.claims)
             .flat_map(|it| &it.why);
         if let Some(version) = version
-            && whys.any(|it| it.contains("(exit"))
+            && reasons.any(|it| it.contains("(exit"))
         {
             notes.push(format!("the engine crashes with {version}. Run `check` on it to see whether it needs a newer version"));
         }
