@@ -44,6 +44,8 @@ tests:
         values: 0+0x30 1+0x29 2+1x60
       - series: raft_kv_backup_failures_total{job="raft-kv"}
         values: 0+0x90 1+0x30
+      - series: raft_kv_local_backups_total{job="raft-kv"}
+        values: 0+0x90 1+0x30
       - series: raft_kv_limit_reached_total{job="raft-kv", limit="connections"}
         values: 0+0x60 1+6x60
       # The test begins at time 0, so this is 30 days and 90 minutes later.
@@ -55,7 +57,7 @@ tests:
         exp_samples: []
       - expr: count(ALERTS{alertstate="firing"})
         eval_time: 2h
-        exp_samples: [{ value: 16 }]
+        exp_samples: [{ value: 17 }]
 
   - name: a large store needs more free space, with or without a quota
     interval: 1m

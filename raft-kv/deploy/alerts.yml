@@ -112,6 +112,13 @@ groups:
         annotations:
           summary: A backup from {{ $labels.instance }} has failed. Read its log, and take another.
 
+      # The client sees such a backup succeed.
+      - alert: RaftKvBackupMayBeStale
+        expr: increase(raft_kv_local_backups_total{job="raft-kv"}[1h]) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: A backup from {{ $labels.instance }} may lack writes. Take another from a member that has a leader.
+
       - alert: RaftKvTooManyConnections
         expr: increase(raft_kv_limit_reached_total{job="raft-kv", limit=~"connections|open_files"}[5m]) > 0
         labels: { severity: critical }
