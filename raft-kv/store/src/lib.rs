@@ -67,6 +67,7 @@ pub use changes::layer::Changes;
 pub use changes::lease::Lease;
 pub use memory::DEFAULT_CACHE_BYTES;
 pub use reader::history::{History, HistoryHash};
+pub use reader::search::{HistorySearch, Matches};
 pub use reader::{Reader, View};
 pub use state::recent::Retention;
 pub use store::snapshot::{bump_revision, snapshot_revision};

@@ -5,6 +5,7 @@ mod defragment;
 mod events;
 pub(crate) mod history;
 pub(crate) mod range;
+pub(crate) mod search;
 
 use std::collections::BTreeMap;
 use std::io;

@@ -1,10 +1,11 @@
 //! The history: all changes from a revision on.
 
 use std::io;
+use std::ops::RangeInclusive;
 use std::sync::Arc;
 
 use crate::api::{Error, Event, KeyValue, Revision};
-use crate::changes::layer::{Changes, Previous};
+use crate::changes::layer::{Changes, Place, Previous};
 use crate::error::Failure;
 use crate::locks::read;
 use crate::reader::View;
@@ -103,13 +104,12 @@ impl View {
         max_bytes: usize,
     ) -> Result<Vec<Arc<Changes>>, Failure> {
         let from = from.max(1);
-        if self.compacted.is_some_and(|compacted| from < compacted) {
-            return Err(Error::Compacted.into());
-        }
+        self.check_not_compacted(from)?;
         let mut found: Vec<Arc<Changes>> = Vec::new();
         let mut bytes = 0;
         if from <= self.state.before_layers() {
-            found = self.saved_events(from, max_bytes)?;
+            let places = (from, 0)..=(self.state.before_layers(), u32::MAX);
+            found = self.saved_events(vec![places], max_bytes)?;
             bytes = found.iter().map(|changes| changes.bytes()).sum();
         }
         let mut next = found.last().map_or(from, |last| last.revision + 1);
@@ -132,38 +132,50 @@ impl View {
         Ok(found)
     }
 
-    /// Reads events from the file, without previous values: from revision `from` to the last
-    /// revision before the layers. Stops after `max_bytes`, at the end of a revision.
-    fn saved_events(&self, from: Revision, max_bytes: usize) -> io::Result<Vec<Arc<Changes>>> {
-        let saved = &self.state.saved;
+    pub(super) fn check_not_compacted(&self, revision: Revision) -> Result<(), Error> {
+        if self.compacted.is_some_and(|compacted| revision < compacted) {
+            return Err(Error::Compacted);
+        }
+        Ok(())
+    }
+
+    /// Reads the events at `places` from the file, without previous values. The ranges must be in
+    /// order. Stops after `max_bytes`, at the end of a revision.
+    pub(super) fn saved_events(
+        &self,
+        places: Vec<RangeInclusive<Place>>,
+        max_bytes: usize,
+    ) -> io::Result<Vec<Arc<Changes>>> {
+        let tables = self.state.saved.tables()?;
         let mut found: Vec<Changes> = Vec::new();
         let mut bytes = 0;
-        let range = (from, 0)..=(self.state.before_layers(), u32::MAX);
-        for entry in redb::ReadableTable::range(&saved.tables()?.changes, range).map_err(failed)? {
-            let (place, record) = entry.map_err(failed)?;
-            let (revision, _) = place.value();
-            if found.last().is_none_or(|last| last.revision != revision) {
-                if bytes >= max_bytes && !found.is_empty() {
-                    break;
+        'read: for range in places {
+            for entry in redb::ReadableTable::range(&tables.changes, range).map_err(failed)? {
+                let (place, record) = entry.map_err(failed)?;
+                let (revision, _) = place.value();
+                if found.last().is_none_or(|last| last.revision != revision) {
+                    if bytes >= max_bytes && !found.is_empty() {
+                        break 'read;
+                    }
+                    found.push(Changes {
+                        revision,
+                        events: Vec::new(),
+                    });
                 }
-                found.push(Changes {
-                    revision,
-                    events: Vec::new(),
-                });
-            }
-            let (key, kv) = saved.tables()?.decode(place.value(), record.value())?;
-            let event = Event {
-                prev_kv: None,
-                is_delete: kv.is_none(),
-                kv: kv.unwrap_or(KeyValue {
-                    key,
-                    mod_revision: revision,
-                    ..KeyValue::default()
-                }),
-            };
-            bytes += event.bytes();
-            if let Some(last) = found.last_mut() {
-                last.events.push(event);
+                let (key, kv) = tables.decode(place.value(), record.value())?;
+                let event = Event {
+                    prev_kv: None,
+                    is_delete: kv.is_none(),
+                    kv: kv.unwrap_or(KeyValue {
+                        key,
+                        mod_revision: revision,
+                        ..KeyValue::default()
+                    }),
+                };
+                bytes += event.bytes();
+                if let Some(last) = found.last_mut() {
+                    last.events.push(event);
+                }
             }
         }
         Ok(found.into_iter().map(Arc::new).collect())

@@ -1,6 +1,7 @@
 //! Random histories, compared with the model.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use bytes::Bytes;
 use proptest::prelude::*;
@@ -8,7 +9,7 @@ use raft_kv_store::api::{
     Command, Compare, Delete, Error, Event, KeyValue, Keys, Operation, Property, Put, Range,
     Relation, SortBy, Txn,
 };
-use raft_kv_store::{Reader, Store};
+use raft_kv_store::{Changes, HistorySearch, Reader, Store};
 use raft_node::Machine;
 
 use crate::model::Model;
@@ -315,16 +316,49 @@ fn compare_all(reader: &Reader, model: &Model) {
     }
 }
 
+/// Compares searches from each revision with the whole history.
+fn compare_searches(search: &HistorySearch, reader: &Reader, keys: &[Keys], model: &Model) {
+    let wanted = |changes: &[Arc<Changes>]| -> Vec<_> {
+        let events = changes.iter().flat_map(|changes| &changes.events);
+        let events = events.filter(|event| keys.iter().any(|keys| keys.contains(&event.kv.key)));
+        events
+            .map(|event| (event.kv.clone(), event.is_delete))
+            .collect()
+    };
+    for (from, max_bytes) in (0..=model.revision()).zip([0, 5, usize::MAX].into_iter().cycle()) {
+        let search_all = || {
+            let (mut found, mut next) = (Vec::new(), from);
+            while next <= model.revision() {
+                let matches = search
+                    .bare_events(keys, next, max_bytes)
+                    .expect("the read succeeds")?;
+                assert!((next..=model.revision()).contains(&matches.until));
+                found.extend(wanted(&matches.changes));
+                next = matches.until + 1;
+            }
+            Ok(found)
+        };
+        let all = reader.events(from, usize::MAX).expect("the read succeeds");
+        assert_eq!(search_all(), all.map(|all| wanted(&all)), "from {from}");
+    }
+}
+
 proptest! {
     #![proptest_config(ProptestConfig { cases: 64, ..ProptestConfig::default() })]
 
     #[test]
-    fn the_store_does_what_the_model_does(layer_size in 1_usize..20, steps in prop::collection::vec(step(), 1..60)) {
+    fn the_store_does_what_the_model_does(
+        layer_size in 1_usize..20,
+        steps in prop::collection::vec(step(), 1..60),
+        searched in prop::collection::vec(keys(), 1..4),
+        cache_bytes in prop::sample::select(vec![0, 1 << 10, 32 << 10, 1 << 20]),
+    ) {
         let directory = tempfile::tempdir().expect("a temporary directory");
         let file = directory.path().join("store.redb");
         let open = || Store::open_with(&file, layer_size).expect("the store opens");
         let mut store = open();
         let mut reader = store.reader();
+        let mut search = HistorySearch::new(store.reader(), cache_bytes);
         let mut model = Model {
             states: vec![BTreeMap::new()],
             leases: BTreeMap::new(),
@@ -353,6 +387,7 @@ proptest! {
                     drop((store, reader));
                     store = open();
                     reader = store.reader();
+                    search = HistorySearch::new(store.reader(), cache_bytes);
                     model = saved.clone();
                 }
                 Step::Reopen => {
@@ -362,6 +397,7 @@ proptest! {
                     assert_eq!(store.note(), Some(number.to_le_bytes().to_vec()));
                     saved = model.clone();
                     reader = store.reader();
+                    search = HistorySearch::new(store.reader(), cache_bytes);
                 }
                 Step::Snapshot => {
                     let mut image = Vec::new();
@@ -373,6 +409,7 @@ proptest! {
                 }
             }
             compare_all(&reader, &model);
+            compare_searches(&search, &reader, &searched, &model);
         }
         store.commit().expect("the store commits");
         compare_all(&reader, &model);

@@ -7,5 +7,6 @@ mod histories;
 mod model;
 mod readers;
 mod rules;
+mod searches;
 mod sizes;
 mod space;
