@@ -13,23 +13,15 @@ use tokio::sync::{Notify, Semaphore, watch};
 use tokio::task::coop::consume_budget;
 use tokio::task::{JoinHandle, yield_now};
 
+use super::history::{HistoryReader, READERS};
 use super::previous::Completing;
 use super::stream::{History, News, Step, Stream};
 use super::table::{Full, Limits, Table, WatchId};
 use super::{Changes, Reader};
-use crate::limits::SMALL_ANSWER;
 
 /// The size limit for one read of the history, in bytes. A read that reaches the limit still
 /// finishes the current revision.
 const READ: usize = 1 << 20;
-
-/// The same limit for a stream that catches up. Any number of streams may do so, and each keeps what
-/// it has read until its client takes it, so their answers must be small ones.
-const STREAM_READ: usize = SMALL_ANSWER / 2;
-
-/// The maximum number of streams that read the history at the same time. Without this limit, these
-/// reads would hold up new writes when many clients reconnect after a failure.
-const READERS: usize = 4;
 
 /// The number of streams to wake up before the hub yields to other tasks, such as new writes.
 const AT_ONCE: usize = 4;
@@ -49,8 +41,8 @@ struct Shared {
     reader: Reader,
     /// Keeps the changes that are yet to be distributed, even if they are compacted.
     retention: Retention,
-    readers: Semaphore,
-    /// Limits concurrent reads of previous values. It is separate from `readers`, so that live
+    history: Arc<HistoryReader>,
+    /// Limits concurrent reads of previous values. It is separate from `history`, so that live
     /// watches do not wait behind reads of the history.
     previous_readers: Arc<Semaphore>,
     /// Tells the hub's task that a stream was opened.
@@ -78,8 +70,8 @@ impl Hub {
         let shared = Arc::new(Shared {
             table: Mutex::new(Table::new(revision, limits)),
             retention: reader.retention(),
+            history: Arc::new(HistoryReader::new(reader.clone())),
             reader,
-            readers: Semaphore::new(READERS),
             previous_readers: Arc::new(Semaphore::new(READERS)),
             subscribed: watch::Sender::default(),
         });
@@ -91,6 +83,11 @@ impl Hub {
     /// The number of streams, and of their watches as [`Limits`] counts them.
     pub(crate) fn counts(&self) -> (usize, usize) {
         self.0.table().counts()
+    }
+
+    #[cfg(test)]
+    pub(super) fn history(&self) -> &HistoryReader {
+        &self.0.history
     }
 
     /// Opens a stream without watches.
@@ -310,7 +307,8 @@ impl Subscription {
             match step {
                 Step::Take => {}
                 Step::Read(from) => {
-                    let reading = tokio::spawn(read(Arc::clone(&self.shared), from));
+                    let history = Arc::clone(&self.shared.history);
+                    let reading = tokio::spawn(history.read(self.stream.keys_to_read(from), from));
                     self.reading = Some((from, reading));
                 }
                 Step::Wait => tokio::select! {
@@ -330,26 +328,6 @@ impl Drop for Subscription {
     }
 }
 
-/// Reads a part of the history. Uses a blocking thread, because the read may wait for the disk.
-async fn read(hub: Arc<Shared>, from: Revision) -> io::Result<History> {
-    let _permit = hub.readers.acquire().await.map_err(io::Error::other)?;
-    let reader = hub.reader.clone();
-    let read = move || {
-        let until = *reader.progress().borrow();
-        match reader.bare_events(from, STREAM_READ)? {
-            Ok(changes) => Ok(History::Changes { changes, until }),
-            Err(Error::Compacted) => {
-                let first = reader.view()?.compacted().unwrap_or(from);
-                Ok(History::Compacted(first))
-            }
-            Err(error) => Err(io::Error::other(error)),
-        }
-    };
-    tokio::task::spawn_blocking(read)
-        .await
-        .map_err(io::Error::other)?
-}
-
 #[cfg(test)]
 mod tests {
     use bytes::Bytes;
@@ -359,6 +337,7 @@ mod tests {
     use tokio::time::timeout;
 
     use super::*;
+    use crate::limits::SMALL_ANSWER;
 
     fn put(store: &mut Store, value: &'static str) {
         let put = Put {

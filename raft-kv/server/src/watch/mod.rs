@@ -4,10 +4,12 @@
 //! - `index` finds the watches for a changed key.
 //! - `table` puts the events into the mailboxes of the clients' streams.
 //! - `stream` decides what to tell a client next, and which part of the history to read for it.
+//! - `history` reads those parts, in about one pass for all streams.
 //! - `previous` reads previous values for the watches that want them.
 //!
 //! `table` and `stream` do no I/O, so a test can compare them with a model, step by step.
 
+mod history;
 mod hub;
 mod index;
 mod previous;

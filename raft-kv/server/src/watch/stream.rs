@@ -9,7 +9,7 @@
 //! furthest behind and the one that is closest to being live. Over time, the watch that is furthest
 //! behind catches up with the others, and then shares their reads.
 
-use std::collections::{BTreeMap, BTreeSet, HashMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet, VecDeque};
 use std::sync::Arc;
 
 use raft_kv_store::api::{Event, Keys, Revision};
@@ -41,7 +41,8 @@ pub enum News {
 pub(super) enum Step {
     /// Take the pending notifications first.
     Take,
-    /// Read the history from this revision on and call [`Stream::history`].
+    /// Read the history of [`Stream::keys_to_read`] from this revision on, and call
+    /// [`Stream::history`].
     Read(Revision),
     /// Wait on the `Notify` that was passed to [`Stream::open`] as `wake`.
     Wait,
@@ -51,9 +52,9 @@ pub(super) enum Step {
 pub(super) enum History {
     /// The next changes, in order of revision.
     Changes {
-        /// Changes without gaps. Empty if there are none up to `until`.
+        /// All changes to the requested keys up to `until`, and possibly others.
         changes: Vec<Arc<Changes>>,
-        /// The store's newest revision just before the history was read.
+        /// The last revision that the read covers.
         until: Revision,
     },
     /// The history begins at this revision.
@@ -220,6 +221,13 @@ impl Stream {
             .extend(ready.map(|(watch, parts)| Ready::Events(watch, parts)));
     }
 
+    /// The keys of the watches that a read from revision `from` can serve.
+    pub(super) fn keys_to_read(&self, from: Revision) -> Vec<Keys> {
+        let watches = self.behind.watches.values();
+        let served = watches.filter(|(_, next)| from <= *next);
+        served.map(|(keys, _)| keys.clone()).collect()
+    }
+
     /// Handles the part of the history that begins at `from`, as [`Step::Read`] asked for.
     pub(super) fn history(&mut self, table: &mut Table, from: Revision, history: History) {
         match history {
@@ -254,12 +262,15 @@ struct Behind {
     index: Index<WatchId>,
     watches: HashMap<WatchId, (Keys, Revision)>,
     order: BTreeSet<(Revision, WatchId)>,
+    /// The watches that were added after the last read began. That read may omit their keys.
+    late: HashSet<WatchId>,
     is_turn_of_last: bool,
 }
 
 impl Behind {
     fn add(&mut self, watch: WatchId, keys: Keys, next: Revision) {
         self.index.insert(&keys, watch);
+        self.late.insert(watch);
         self.order.insert((next, watch));
         self.watches.insert(watch, (keys, next));
     }
@@ -270,12 +281,14 @@ impl Behind {
             return false;
         };
         self.index.remove(&keys, watch);
+        self.late.remove(&watch);
         self.order.remove(&(next, watch));
         true
     }
 
     /// Returns where to read next.
     fn turn(&mut self) -> Option<Revision> {
+        self.late.clear();
         self.is_turn_of_last = !self.is_turn_of_last;
         let next = if self.is_turn_of_last {
             self.order.last()
@@ -294,22 +307,24 @@ impl Behind {
         until: Revision,
     ) -> (Vec<(WatchId, Part)>, Revision) {
         let mut parts = Vec::new();
-        let mut last = None;
+        let mut last = until.max(from - 1);
         for changes in changes {
             if parts.len() >= PARTS {
+                last = changes.revision - 1;
                 break;
             }
             for (watch, positions) in self.index.find_all(&changes.events) {
                 let next = self.watches.get(&watch).map(|(_, next)| *next);
-                if next.is_some_and(|next| from <= next && next <= changes.revision) {
+                if next.is_some_and(|next| from <= next && next <= changes.revision)
+                    && !self.late.contains(&watch)
+                {
                     parts.push((watch, Part::new(changes, positions)));
                 }
             }
-            last = Some(changes.revision);
         }
-        let last = last.unwrap_or(until).max(from - 1);
         let moved = (from, WatchId::MIN)..(last + 1, WatchId::MIN);
         let moved = self.order.range(moved);
+        let moved = moved.filter(|(_, watch)| !self.late.contains(watch));
         for (next, watch) in moved.copied().collect::<Vec<_>>() {
             self.order.remove(&(next, watch));
             self.order.insert((last + 1, watch));

@@ -82,7 +82,7 @@ impl World {
         self.history.push(Arc::new(Changes { revision, events }));
     }
 
-    fn watch(&mut self) {
+    fn add_watch(&mut self, client: usize) {
         let key = self.random.random_range(1..10);
         let end = match self.random.random_range(0..3) {
             0 => vec![],
@@ -97,7 +97,6 @@ impl World {
             0 => self.now() + 1,
             _ => self.random.random_range(1..self.now() + 5),
         };
-        let client = self.random.random_range(0..self.clients.len());
         let client = &mut self.clients[client];
         let id = self.next_watch;
         self.next_watch += 1;
@@ -134,21 +133,36 @@ impl World {
                 stream.history(&mut self.table, from, compacted);
             }
             Step::Read(from) => {
-                let count = self.random.random_range(0..10);
-                let changes: Vec<_> = self.from(from).iter().take(count).cloned().collect();
-                // A read may find nothing yet, even if the table has already distributed revision
-                // `from`.
-                let until = if changes.is_empty() {
-                    from - 1
-                } else {
-                    self.now()
-                };
-                let history = History::Changes { changes, until };
+                let keys = stream.keys_to_read(from);
+                let history = self.read(&keys, from);
+                // Requests arrive while the history is being read.
+                match self.random.random_range(0..20) {
+                    0 => self.add_watch(client),
+                    1 => self.cancel(),
+                    _ => {}
+                }
                 let stream = &mut self.clients[client].stream;
                 stream.history(&mut self.table, from, history);
             }
         }
         true
+    }
+
+    fn read(&mut self, keys: &[Keys], from: Revision) -> History {
+        // A read may cover nothing yet, even if the table has already distributed revision `from`.
+        let count = self.random.random_range(0..10);
+        let (mut changes, mut until) = (Vec::new(), from - 1);
+        for all in self.from(from).iter().take(count) {
+            until = all.revision;
+            let mut found = Changes::clone(all);
+            found
+                .events
+                .retain(|event| keys.iter().any(|keys| keys.contains(&event.kv.key)));
+            if !found.events.is_empty() {
+                changes.push(Arc::new(found));
+            }
+        }
+        History::Changes { changes, until }
     }
 
     fn check(&mut self, client: usize, news: News) {
@@ -213,7 +227,7 @@ fn watches_get_all_events_in_order_and_none_twice() {
             match world.random.random_range(0..100) {
                 0..25 => world.write(),
                 25..50 => world.distribute(),
-                50..55 => world.watch(),
+                number @ 50..55 => world.add_watch(number % 3),
                 55..57 => world.cancel(),
                 57 => {
                     let newest = world.now();
@@ -244,6 +258,29 @@ fn watches_get_all_events_in_order_and_none_twice() {
         compactions += world.compactions;
     }
     assert!(events > 10_000 && compactions > 100);
+}
+
+#[test]
+fn a_read_with_too_many_events_continues_where_it_was_cut() {
+    let mut world = World::new(0);
+    (0..200).for_each(|_| world.write());
+    let (changes, until) = (world.history.clone(), world.now());
+    let (table, client) = (&mut world.table, &mut world.clients[0]);
+    table.advance(until);
+    for watch in 0..100 {
+        client.stream.watch(table, watch, Keys::all(), 2).unwrap();
+        client.watches.insert(watch, (Keys::all(), 2));
+    }
+    assert!(matches!(client.stream.step(table), Step::Read(2)));
+    client
+        .stream
+        .history(table, 2, History::Changes { changes, until });
+    while let Some(news) = world.clients[0].stream.take() {
+        world.check(0, news);
+    }
+    let (_, next) = world.clients[0].watches[&0];
+    let step = world.clients[0].stream.step(&mut world.table);
+    assert!(matches!(step, Step::Read(from) if from == next));
 }
 
 #[test]
