@@ -8,3 +8,6 @@ pub use raft_kv::{backup, cli, tls};
 pub mod observe {
     pub use raft_kv::logs;
 }
+
+// It only selects features, so cargo would call it unused.
+use same_features as _;

@@ -32,3 +32,6 @@ pub mod routes;
 pub mod running;
 pub mod server;
 pub mod status;
+
+// It only selects features, so cargo would call it unused.
+use same_features as _;

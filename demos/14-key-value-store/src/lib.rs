@@ -10,3 +10,6 @@ mod shell;
 pub mod small;
 
 pub use reexports::*;
+
+// It only selects features, so cargo would call it unused.
+use same_features as _;

@@ -8,3 +8,6 @@ pub mod demo;
 mod reexports;
 
 pub use reexports::*;
+
+// It only selects features, so cargo would call it unused.
+use same_features as _;

@@ -9,3 +9,6 @@
 pub mod bank;
 pub mod prediction;
 pub mod waiting;
+
+// An answer may use this crate, but no starter does.
+use ch02_single_node_proposals as _;

@@ -46,3 +46,6 @@ mod slowness;
 pub mod transport;
 pub mod waiting;
 pub mod wire;
+
+// It only selects features, so cargo would call it unused.
+use same_features as _;

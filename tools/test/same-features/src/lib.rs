@@ -6,3 +6,6 @@
 //! The technique is known as a "workspace hack", and `cargo-hakari` documents it.
 //!
 //! `raft-kernel` and `raft-node` do not depend on this crate, so their users get no extra features.
+
+// Otherwise, cargo warns that these are unused.
+use {num_traits as _, rand as _, thiserror as _, tokio as _, tracing_subscriber as _};
