@@ -125,7 +125,9 @@ pub async fn run(plan: Plan, on_start: impl FnOnce(&Server, &str)) -> Result<End
             Some(late) => Resolved::elsewhere(late),
             None => Resolved::now(peers).await,
         };
-        start(plan).await.map(|started| (address, started))
+        Box::pin(start(plan))
+            .await
+            .map(|started| (address, started))
     };
     let (address, (server, gossip, settings)) = tokio::select! {
         // Poll this first, so that the program listens for signals before it says that it is ready.

@@ -53,8 +53,10 @@ async fn a_slow_answer_serves_the_next_attempt() {
             resolver.resolve("a:7", ask).await.ok(),
             previous.map(|host| at(host, 7))
         );
-        next.into_iter()
-            .for_each(move |host| answer.send(host).unwrap());
+        match next {
+            Some(host) => answer.send(host).unwrap(),
+            None => drop(answer),
+        }
         finish(&resolver, "a").await;
         previous = next;
     }

@@ -65,21 +65,14 @@ impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
             drop(held);
         };
         let state_machine = StateMachine::new(applying, to_apply);
-        let shared_machine = Arc::clone(&state_machine.shared);
-        let store_of_snapshots = (snapshots.clone(), upkeep.clone());
-        let held = Arc::clone(&lock);
-        let found = current_findings.clone();
+        let machine = Arc::clone(&state_machine.shared);
+        let stores = (snapshots.clone(), upkeep.clone());
+        let (held, found) = (Arc::clone(&lock), findings.subscribe());
         let apply = move || {
-            threads::apply(
-                &shared_machine,
-                &store_of_snapshots,
-                &applied,
-                &reports,
-                &found,
-            );
+            threads::apply(&machine, &stores, &applied, &reports, &found);
             // Drop the state machine before the lock, because it may have open files in the
             // directory.
-            drop(shared_machine);
+            drop(machine);
             drop(held);
         };
         let threads = [spawn("raft-disk", store)?, spawn("raft-apply", apply)?];
