@@ -125,7 +125,7 @@ pub(super) fn missing_package(errors: &str, own: &[PathBuf]) -> Option<String> {
     let is_students_mistake = rest.split('\'').nth(1).is_some_and(is_own);
     (!is_students_mistake).then(|| {
         format!(
-            "this machine lacks a package, or a file was not handed in: {}",
+            "this machine lacks a package or a newer version of the language, or a file was not handed in: {}",
             quote(line)
         )
     })

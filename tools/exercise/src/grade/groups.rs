@@ -180,9 +180,7 @@ fn doubt(members: &[Student<'_>], scores: &[Score]) -> Option<String> {
         tasks.map(|it| (&it.code, it.held)).collect::<Vec<_>>()
     });
     let distinct: BTreeSet<_> = work.filter(|it| !it.is_empty()).collect();
-    // A name with a number is rarely a placeholder, and partners do upload different versions.
-    let usual = 1 + usize::from(name.contains(char::is_numeric));
-    (!name.is_empty() && distinct.len() > usual).then(|| {
+    (!name.is_empty() && distinct.len() > 1).then(|| {
         format!(
             "is \"{name}\" a group? Its members handed in different work, but share a mark and a \
              page. If it is not, empty those cells and grade again"

@@ -319,13 +319,13 @@ impl Programs<'_> {
             task.doubt_failures(|why| errors::missing_package(why, &student.code));
         }
         let mut notes = Vec::new();
-        // The explanation of a crash lacks the error, which could tell whether the version matters.
+        // Any crash or uncaught error can come from a difference between versions.
         let mut reasons = tasks
             .iter()
             .flat_map(|it| &it.claims)
             .flat_map(|it| &it.why);
         if let Some(version) = version
-            && reasons.any(|it| it.contains("(exit"))
+            && reasons.any(|it| it.contains("(exit") || it.contains("No uncaught errors"))
         {
             notes.push(format!("the engine crashes with {version}. Run `check` on it to see whether it needs a newer version"));
         }

@@ -72,6 +72,9 @@ pub(crate) struct TaskScore {
     pub(crate) file: Option<PathBuf>,
     /// Whether the answer is the book's own solution.
     pub(crate) is_the_solution: bool,
+    /// Whether an engine has most of our solution to this stage.
+    #[serde(skip)]
+    pub(crate) resembles_the_solution: bool,
     pub(crate) held: usize,
     pub(crate) claims: Vec<ClaimScore>,
     /// Why claims were not tested: the compiler's errors, for example.
@@ -223,6 +226,20 @@ impl Score {
             remarks.push(format!(
                 "copied from the book's solution: {}",
                 copied.join(", ")
+            ));
+        }
+        let is_edited =
+            |it: &&TaskScore| it.resembles_the_solution && !it.is_the_solution && it.held > 0;
+        let edited: Vec<_> = self
+            .tasks
+            .iter()
+            .filter(is_edited)
+            .map(|it| &*it.task)
+            .collect();
+        if !edited.is_empty() {
+            remarks.push(format!(
+                "the graded code has most of the book's solution: {}",
+                edited.join(", ")
             ));
         }
         let is_new = |note: &&String| reasons.iter().all(|it| !it.0.starts_with(*note));
@@ -385,6 +402,8 @@ impl TaskScore {
             file: answer.map(|answer| answer.file.clone()),
             code: answer.and_then(|it| it.text.clone().ok()),
             is_the_solution: answer.is_some_and(|it| it.likeness == Likeness::Solution),
+            resembles_the_solution: task.is_stage()
+                && answer.is_some_and(|it| it.resembles.contains(&task.about.number)),
             why: why.map(|why| shortened(&why)),
             ..TaskScore::default()
         };

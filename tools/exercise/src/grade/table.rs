@@ -110,7 +110,9 @@ fn say_notes(scores: &Scores) {
 /// The name of the rule that an engine broke. If an explanation has two, the second is the cause.
 fn rule(why: &str) -> Option<&str> {
     let cited = why.rsplit_once("\n  Rule:")?.1;
-    cited.split(['(', '.']).next().map(str::trim)
+    let (name, rest) = cited.split_at(cited.find(['(', '.'])?);
+    // A rule without a source, such as "No panics", is broken by unrelated mistakes.
+    rest.starts_with('(').then_some(name.trim())
 }
 
 /// Prints what to discuss in class: the misconceptions that the tasks recognize, and other claims

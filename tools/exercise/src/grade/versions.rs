@@ -47,8 +47,11 @@ pub(super) fn keep<'a>(mut all: Vec<Answer<'a>>, known: &Known<'_>, student: &mu
     all.sort_by_key(|it| it.file.as_os_str().len());
     let (mut begun, starters): (Vec<_>, Vec<_>) = all.into_iter().partition(Answer::is_begun);
     let has_choice = has_other_engine || begun.len() + starters.len() > 1;
-    for answer in begun.iter_mut().filter(|_| has_choice) {
-        answer.borrowed = copies::borrowed(answer, known);
+    for answer in &mut begun {
+        answer.resembles = copies::borrowed(answer, known);
+        if has_choice {
+            answer.borrowed.clone_from(&answer.resembles);
+        }
     }
     mark_wrappers(&mut begun);
     if !has_other_engine {

@@ -109,6 +109,7 @@ fn an_edited_solution_beside_other_work_earns_no_mark() {
         "ben ?",
         "chris ?",
         "dora 8/8",
+        "dora: the graded code has most of the book's solution",
         "ours.py has most of the book's solution",
     ];
     teacher.expect(teacher.command("class", &[]), 1, &says);
@@ -148,8 +149,8 @@ fn a_placeholder_makes_no_group_and_an_unknown_one_is_reported() {
     );
     with_groups(
         &teacher,
-        "Name,Group\nanna,yok\nbenno,yok",
-        &["is \"yok\" a group?"],
+        "Name,Group\nanna,-1\nbenno,-1",
+        &["is \"-1\" a group?"],
     );
     let teacher = Teacher::of(&[("anna/run.sh", QUITS), ("benno/run.sh", QUITS)]);
     with_groups(&teacher, "Name,Group\nanna,Red\nbenno,Red", &[]);
@@ -177,4 +178,22 @@ fn a_crash_is_reported_with_the_version() {
         let teacher = Teacher::of(&[("run.sh", &format!("{QUITS}read l; python3 -c 'future()'"))]);
         teacher.expect(teacher.command("class", &[]), 0, &["crashes with Python 3"]);
     }
+}
+
+#[test]
+fn uncaught_errors_are_reported_and_not_ranked_as_one_misconception() {
+    if needs::program("python3").is_none() {
+        return;
+    }
+    let with = |code| PYTHON.replace("self.voted_for in (None, sender)", code);
+    let teacher = Teacher::of(&[
+        ("anna/raft.py", &with("sender.future()")),
+        ("ben/raft.py", &with("[][0]")),
+    ]);
+    let said = String::from_utf8(teacher.command("class", &[]).output().unwrap().stdout).unwrap();
+    assert!(
+        said.contains("anna: the engine crashes with Python 3"),
+        "{said}"
+    );
+    assert!(!said.contains("2  raft.1"), "{said}");
 }

@@ -43,8 +43,9 @@ pub(crate) struct Answer<'a> {
     /// The content, or why it cannot be graded.
     pub(crate) text: Result<String, String>,
     pub(crate) likeness: Likeness,
-    /// The numbers of the tasks in which this may be an edited copy of our solution, kept beside
-    /// the real answer.
+    /// The numbers of the tasks in which this has most of our solution.
+    pub(crate) resembles: Vec<u32>,
+    /// Those of them in which it may be a copy that was kept beside the real answer.
     pub(crate) borrowed: Vec<u32>,
 }
 
@@ -280,6 +281,7 @@ impl<'a, 'b> Search<'a, 'b> {
             form: Form::Rust,
             text,
             likeness,
+            resembles: Vec::new(),
             borrowed: Vec::new(),
         });
     }
@@ -325,6 +327,7 @@ impl<'a, 'b> Search<'a, 'b> {
                     Ok(text.clone())
                 },
                 likeness,
+                resembles: Vec::new(),
                 borrowed: Vec::new(),
             });
         }
