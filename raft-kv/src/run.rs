@@ -116,9 +116,18 @@ pub enum RunError {
 /// Runs a member until Ctrl-C or SIGTERM. Once it serves clients, calls `on_start` with the server
 /// and its client URLs.
 pub async fn run(plan: Plan, on_start: impl FnOnce(&Server, &str)) -> Result<Ending, RunError> {
+    run_until(system::signal(), plan, on_start).await
+}
+
+/// Works like [`run`], for a caller that is already listening for the signal.
+pub(crate) async fn run_until(
+    signal: impl Future<Output = ()>,
+    plan: Plan,
+    on_start: impl FnOnce(&Server, &str),
+) -> Result<Ending, RunError> {
     let data = plan.settings.directory.clone();
     let may_move = plan.serve.uses_member_directory;
-    let mut signal = std::pin::pin!(system::signal());
+    let mut signal = std::pin::pin!(signal);
     let (late, peers) = (plan.peers.late.clone(), plan.settings.peers.clone());
     let starting = async {
         let address = match late {

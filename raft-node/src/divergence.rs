@@ -33,6 +33,8 @@
 //!    snapshot. That heals the node unless the snapshot already has the wrong state. A node that
 //!    knows of a divergence takes no snapshot when it stops, but it still takes the
 //!    [periodic ones](crate::Builder::snapshots), and one when the cluster's version rises.
+//!    A restart forgets the divergence until the next comparison, so kill a node that has restarted,
+//!    instead of stopping it.
 //! 2. **If a majority has the right state, replace the others,** one at a time. Make sure that a
 //!    member of that majority [leads](crate::Node::lead), because the leader sends its state. Stop
 //!    the wrong node, and let it [join](crate::Builder::join) with an empty directory.

@@ -1,7 +1,7 @@
 //! Looks up host names, so that a slow name server delays a connection but does not prevent it.
 //!
-//! Only the first lookup of a name is awaited to its end. If a later one is slow, its callers get
-//! the previous answer, and the new one serves the next attempt.
+//! A lookup outlives the attempt that started it, and its answer serves the next one. While it is
+//! slow, callers get the previous answer, if there is one.
 //!
 //! The system's resolver blocks, and cannot be cancelled. So a name has one lookup at a time, on a
 //! thread of its own: a runtime that shuts down would wait for one of its blocking threads.
@@ -17,6 +17,10 @@ use tokio::time::{Instant, sleep, timeout_at};
 
 /// How long a lookup may take before the previous answer is used.
 const FRESH_ANSWER_TIMEOUT: Duration = Duration::from_millis(250);
+
+/// How long the first lookup of a peer's name may take before the peer counts as unreachable. With
+/// one silent name server, it takes 5 s. A longer wait would let one dead name hold up a majority.
+const FIRST_ANSWER_TIMEOUT: Duration = Duration::from_secs(6);
 
 /// A lookup that takes this long is logged.
 const SLOW: Duration = Duration::from_secs(1);
@@ -38,11 +42,22 @@ static SYSTEM: Resolver = Resolver::new();
 /// # Errors
 /// Fails if the address is malformed, the name cannot be resolved, or 256 lookups are pending.
 pub async fn resolve(address: &str) -> io::Result<Vec<SocketAddr>> {
-    let ask = |host: &str| Ok((host, 0).to_socket_addrs()?.take(MAX_ADDRESSES).collect());
-    SYSTEM.resolve(address, ask).await
+    SYSTEM.resolve(address, ask_system).await
 }
 
-/// Runs `connecting`, which may begin by [resolving](resolve) `address`. Returns `None` if it takes
+/// Works like [`resolve`], for a caller that tries again later.
+///
+/// # Errors
+/// Also fails while the first lookup of the name has been pending for more than six seconds.
+pub async fn try_resolve(address: &str) -> io::Result<Vec<SocketAddr>> {
+    SYSTEM.try_resolve(address, ask_system).await
+}
+
+fn ask_system(host: &str) -> io::Result<Vec<SocketAddr>> {
+    Ok((host, 0).to_socket_addrs()?.take(MAX_ADDRESSES).collect())
+}
+
+/// Runs `connecting`, which may begin with [`try_resolve`] of `address`. Returns `None` if it takes
 /// longer than `limit`, not counting the first lookup of the name.
 pub async fn timeout_after_lookup<F: Future>(
     address: &str,
@@ -132,6 +147,26 @@ impl Resolver {
         Ok(found)
     }
 
+    async fn try_resolve(&self, address: &str, ask: impl Ask) -> io::Result<Vec<SocketAddr>> {
+        tokio::select! {
+            biased;
+            found = self.resolve(address, ask) => found,
+            false = self.wait_for_first_answer(address) => {
+                Err(io::Error::other("the name server has not answered yet"))
+            }
+        }
+    }
+
+    /// Returns `false` if the answer is overdue. Call this once the lookup has started.
+    async fn wait_for_first_answer(&self, address: &str) -> bool {
+        let lookup = split(address).and_then(|(host, _)| self.names().get(host).cloned());
+        let Some(mut lookup) = lookup else {
+            return true;
+        };
+        let deadline = lookup.started + FIRST_ANSWER_TIMEOUT;
+        timeout_at(deadline, lookup.latest()).await.is_ok()
+    }
+
     fn join_or_start(&self, host: &str, ask: impl Ask) -> io::Result<Lookup> {
         let mut names = self.names();
         let previous = match names.get(host) {
@@ -160,10 +195,7 @@ impl Resolver {
         connecting: F,
     ) -> Option<F::Output> {
         let expiry = async {
-            let lookup = split(address).and_then(|(host, _)| self.names().get(host).cloned());
-            if let Some(mut lookup) = lookup {
-                lookup.latest().await;
-            }
+            self.wait_for_first_answer(address).await;
             sleep(limit).await;
         };
         tokio::select! {

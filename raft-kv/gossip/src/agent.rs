@@ -11,7 +11,7 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep_until, timeout};
 
 use crate::socket::Socket;
-use crate::source::resolve;
+use crate::source::{Attempt, resolve};
 use crate::supervisor::supervise;
 use crate::swim::{Output, Swim, View};
 use crate::wire::{Answer, PART, Packet, Question, random};
@@ -184,7 +184,7 @@ async fn resolve_members(
         let mut addresses = resolved.borrow().clone();
         addresses.retain(|id, _| hosts.contains_key(id));
         for (id, host) in &hosts {
-            match resolve(host, Some(own)).await {
+            match resolve(host, Some(own), Attempt::Repeated).await {
                 Ok(found) => addresses.extend([(*id, found[0])]),
                 // Keep the previous address, which may still work.
                 Err(why) => tracing::debug!("{why}"),

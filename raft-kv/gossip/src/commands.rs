@@ -9,7 +9,7 @@ use raft_node::address::host_and_port;
 
 use crate::Error;
 use crate::socket::{ask, survey};
-use crate::source::{Source, addresses, resolve};
+use crate::source::{Attempt, Source, addresses, resolve};
 use crate::wire::{Answer, PART, Question, Wire};
 
 /// How long a node may take to answer.
@@ -103,7 +103,7 @@ pub struct Members {
 impl Members {
     async fn run(&self) -> Result<String, Error> {
         let wire = Wire::load(self.gossip_key_file.as_deref())?;
-        let node = resolve(&self.member, None).await?[0];
+        let node = resolve(&self.member, None, Attempt::Only).await?[0];
         let leader = match ask(&wire, node, Question::Cluster, REPLY_TIMEOUT).await {
             Some(Answer::Member { leader, .. }) => leader.filter(|_| !self.local),
             Some(_) => {
@@ -112,7 +112,7 @@ impl Members {
             None => return Err(Error::Silent(node)),
         };
         if let Some(leader) = leader
-            && let Ok(leader) = resolve(&leader, Some(node)).await
+            && let Ok(leader) = resolve(&leader, Some(node), Attempt::Only).await
             && let Some(report) = fetch_report(&wire, leader[0]).await
         {
             return Ok(report);

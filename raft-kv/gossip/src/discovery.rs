@@ -16,7 +16,7 @@ use raft_node::{Builder, Machine, Node, Stores};
 use tokio::time::sleep;
 
 use crate::socket::{Socket, survey};
-use crate::source::{hosts, resolve};
+use crate::source::{Attempt, hosts, resolve};
 use crate::wire::{Answer, Packet, Question, Wire, random};
 use crate::{Args, Error, Gossip};
 
@@ -116,7 +116,7 @@ impl Args {
 
     /// Runs one round of queries to the nodes listed by `--discover`.
     async fn search(&self, wire: &Wire, own: SocketAddr) -> Found {
-        let (hosts, problems) = hosts(&self.discover, Some(own)).await;
+        let (hosts, problems) = hosts(&self.discover, Some(own), Attempt::Repeated).await;
         let mut notes: BTreeSet<String> = problems.iter().map(Error::to_string).collect();
         let targets = hosts.values().flatten().filter(|node| **node != own);
         let answers = survey(wire, targets.copied().collect(), ROUND).await;
@@ -203,7 +203,7 @@ fn is_own(node: SocketAddr, own: SocketAddr) -> bool {
 /// Opens the UDP port. If `listen` has port 0, picks a port that is free for both UDP and TCP.
 async fn bind(listen: &str, wire: &Wire) -> Result<Socket, Error> {
     const ATTEMPTS: usize = 100;
-    let address = resolve(listen, None).await?[0];
+    let address = resolve(listen, None, Attempt::Only).await?[0];
     for _ in 0..ATTEMPTS {
         let socket = Socket::bind(address, wire.clone());
         let socket = socket.map_err(|error| Error::Listen(listen.to_owned(), error))?;

@@ -16,6 +16,13 @@ use crate::wire::read_small_file;
 /// The maximum number of nodes to ask.
 pub(crate) const MAX_ADDRESSES: usize = 128;
 
+/// Whether the caller will look a name up again, and so need not wait for a slow answer.
+#[derive(Clone, Copy)]
+pub(crate) enum Attempt {
+    Only,
+    Repeated,
+}
+
 /// Where to look for other nodes.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Source {
@@ -44,7 +51,7 @@ pub(crate) async fn addresses(
     sources: &[Source],
     own: Option<SocketAddr>,
 ) -> (BTreeSet<SocketAddr>, Vec<Error>) {
-    let (hosts, problems) = hosts(sources, own).await;
+    let (hosts, problems) = hosts(sources, own, Attempt::Only).await;
     (hosts.into_values().flatten().collect(), problems)
 }
 
@@ -53,6 +60,7 @@ pub(crate) async fn addresses(
 pub(crate) async fn hosts(
     sources: &[Source],
     own: Option<SocketAddr>,
+    attempt: Attempt,
 ) -> (BTreeMap<String, Vec<SocketAddr>>, Vec<Error>) {
     let (mut hosts, mut problems) = (Vec::new(), Vec::new());
     for source in sources {
@@ -67,7 +75,7 @@ pub(crate) async fn hosts(
     let mut lookups = JoinSet::new();
     let named = hosts.len();
     for host in hosts.into_iter().take(MAX_ADDRESSES) {
-        lookups.spawn(async move { (resolve(&host, own).await, host) });
+        lookups.spawn(async move { (resolve(&host, own, attempt).await, host) });
     }
     let (mut found, mut count) = (BTreeMap::new(), 0);
     for (lookup, host) in lookups.join_all().await {
@@ -102,9 +110,17 @@ fn parse_hosts(file: &str) -> Result<Vec<String>, String> {
 
 /// Looks up `HOST:PORT`, and returns at least one address. If the name has both IPv4 and IPv6
 /// addresses, returns those in the address family of `own`, or IPv4 if `own` is `None`.
-pub(crate) async fn resolve(host: &str, own: Option<SocketAddr>) -> Result<Vec<SocketAddr>, Error> {
+pub(crate) async fn resolve(
+    host: &str,
+    own: Option<SocketAddr>,
+    attempt: Attempt,
+) -> Result<Vec<SocketAddr>, Error> {
     let failed = |error| Error::Unresolved(host.to_owned(), error);
-    let found = lookup::resolve(host).await.map_err(failed)?.into_iter();
+    let found = match attempt {
+        Attempt::Only => lookup::resolve(host).await,
+        Attempt::Repeated => lookup::try_resolve(host).await,
+    };
+    let found = found.map_err(failed)?.into_iter();
     let wants_ipv6 = own.is_some_and(|own| own.is_ipv6());
     let (preferred, others): (Vec<_>, Vec<_>) =
         found.partition(|found| found.is_ipv6() == wants_ipv6);

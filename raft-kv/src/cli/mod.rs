@@ -18,7 +18,7 @@ use raft_node::StartErrorKind;
 use crate::logs::FATAL;
 use crate::options::etcd::{self, Findings, Request};
 use crate::options::{Options, OptionsError};
-use crate::run::{Ending, RunError, run};
+use crate::run::{Ending, RunError, run_until};
 use crate::system::{release_freed_memory_promptly, restart, say};
 use commands::Command;
 
@@ -114,7 +114,15 @@ async fn serve(options: Options, findings: Findings) -> Result<(), ()> {
     let started = options.monitoring.start_log();
     started.unwrap_or_else(|why| invalid(why));
     findings.log();
-    let plan = match options.plan() {
+    let mut signal = std::pin::pin!(crate::system::signal());
+    // Planning may look up names. As process 1, the program would lose a signal without a handler.
+    let planning = async { tokio::task::spawn_blocking(move || options.plan()).await };
+    let planned = tokio::select! {
+        biased;
+        () = &mut signal => return Ok(()),
+        planned = planning => planned,
+    };
+    let plan = match planned.map_err(|why| tracing::error!(target: FATAL, "{why}"))? {
         // The name may only be late at boot, and the unit does not restart after exit code 2.
         Err(why @ OptionsError::Unresolved(..)) => {
             tracing::error!(target: FATAL, "{why}");
@@ -123,7 +131,7 @@ async fn serve(options: Options, findings: Findings) -> Result<(), ()> {
         plan => plan.unwrap_or_else(|why| invalid(why)),
     };
     // Bitnami's image looks for etcd's words in the field `error`.
-    match run(plan, greet).await {
+    match run_until(signal, plan, greet).await {
         Ok(Ending::Signal) => {}
         // This is not a failure, and a supervisor must not start the member again and again.
         Ok(Ending::Removed(why)) => tracing::warn!(

@@ -79,3 +79,14 @@ async fn pending_lookups_are_shared_and_limited() {
     assert!(start(MAX_NAMES).is_ok());
     assert_eq!(resolver.names().len(), MAX_NAMES);
 }
+
+#[tokio::test]
+async fn an_overdue_first_lookup_fails_attempts_until_it_ends() {
+    let (resolver, (answer, ask)) = (Resolver::new(), held());
+    let attempt = timeout(10 * FIRST_ANSWER_TIMEOUT, resolver.try_resolve("a:7", ask));
+    assert!(attempt.await.unwrap().is_err());
+    answer.send(1).unwrap();
+    finish(&resolver, "a").await;
+    let (_answer, ask) = held();
+    assert_eq!(resolver.try_resolve("a:7", ask).await.unwrap(), at(1, 7));
+}

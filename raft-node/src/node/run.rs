@@ -66,10 +66,10 @@ impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
         };
         let state_machine = StateMachine::new(applying, to_apply);
         let machine = Arc::clone(&state_machine.shared);
-        let stores = (snapshots.clone(), upkeep.clone());
+        let imaging = (snapshots.clone(), upkeep.clone());
         let (held, found) = (Arc::clone(&lock), findings.subscribe());
         let apply = move || {
-            threads::apply(&machine, &stores, &applied, &reports, &found);
+            threads::apply(&machine, &imaging, &applied, &reports, &found);
             // Drop the state machine before the lock, because it may have open files in the
             // directory.
             drop(machine);

@@ -19,6 +19,8 @@ use std::net::SocketAddr;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::{TcpListener, TcpStream};
 
+use crate::lookup::{resolve, try_resolve};
+
 pub use bind::{bind_tcp, bind_udp};
 pub(crate) use calls::{CallHandler, CallPool};
 pub(crate) use frame::{
@@ -76,9 +78,9 @@ pub trait Transport: Clone + Send + Sync + 'static {
 ///
 /// A listener at `0.0.0.0` also accepts IPv6.
 ///
-/// A host name is looked up for each connection. A node waits for the first answer as long as the
-/// system's resolver takes. If a later lookup takes more than 250 ms, the attempt uses the previous
-/// answer, and the new one serves the next attempt.
+/// A host name is looked up for each connection. An attempt waits up to six seconds for a name's
+/// first answer. After that, it waits 250 ms, and then uses the previous one. A slower lookup goes
+/// on, and serves the next attempt.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Tcp;
 
@@ -92,7 +94,7 @@ impl Transport for Tcp {
             listener.set_nonblocking(true)?;
             TcpListener::from_std(listener)?
         } else {
-            TcpListener::bind(&*resolve(address).await?).await?
+            TcpListener::bind(&*resolve(address).await.map_err(unresolved)?).await?
         };
         let port = listener.local_addr()?.port();
         let host = address
@@ -109,14 +111,15 @@ impl Transport for Tcp {
     }
 
     async fn connect(&self, address: &str) -> io::Result<TcpStream> {
-        let stream = TcpStream::connect(&*resolve(address).await?).await?;
+        let found = try_resolve(address).await.map_err(unresolved)?;
+        let stream = TcpStream::connect(&*found).await?;
         // Frames are already batched, so the operating system need not wait for more.
         stream.set_nodelay(true)?;
         Ok(stream)
     }
 }
 
-async fn resolve(address: &str) -> io::Result<Vec<SocketAddr>> {
-    let found = crate::lookup::resolve(address).await;
-    found.map_err(|why| io::Error::new(why.kind(), format!("cannot resolve the name: {why}")))
+#[expect(clippy::needless_pass_by_value, reason = "for `map_err`")]
+fn unresolved(why: io::Error) -> io::Error {
+    io::Error::new(why.kind(), format!("cannot resolve the name: {why}"))
 }
