@@ -28,6 +28,16 @@ pub fn workspace(root: &Path, members: &[&str]) -> Result<Table, Failure> {
     workspace.insert("members".to_owned(), Value::Array(members.collect()));
     workspace.remove("default-members");
     workspace.remove("exclude");
+    // The members use only some of the settings. A cargo without these lints warns about their
+    // table instead, but not with `--quiet`.
+    let allowed = toml::toml! {
+        missing_lints_inheritance = "allow"
+        unused_workspace_dependencies = "allow"
+        unused_workspace_package_fields = "allow"
+    };
+    if let Some(lints) = workspace.get_mut("lints").and_then(Value::as_table_mut) {
+        lints.insert("cargo".to_owned(), allowed.into());
+    }
     Ok(manifest)
 }
 
