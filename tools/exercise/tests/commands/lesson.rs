@@ -130,10 +130,11 @@ fn the_checks_of_a_last_sitting_run_only_if_it_is_named() {
     tiny.write("chapters/15-tiny/tests/lesson.rs", &lesson);
     let check = "#[test] fn it_locks() { crate::program::lock() }";
     tiny.write("chapters/15-tiny/tests/checks/sitting.rs", check);
+    let main = format!("{PROGRAM}fn lock() {{}}");
+    tiny.write("chapters/15-tiny/src/main.rs", &main);
     tiny.write("mine/store/src/main.rs", PROGRAM);
     expect(&tiny, "test 15", 0, &["cargo exercise test 15b"]);
     expect(&tiny, "test 15b", 1, &["the tests cannot use it"]);
-    let main = format!("{PROGRAM}fn lock() {{}}");
     tiny.write("mine/store/src/main.rs", &main);
     expect(&tiny, "test 15b", 0, &["holds it locks"]);
 }
