@@ -93,8 +93,8 @@ pub(super) fn borrowed(answer: &Answer<'_>, known: &Known<'_>) -> Vec<u32> {
         .collect()
 }
 
-/// Whether `text` has over half of the lines that `after` adds to `before`, by their length. Only
-/// the `part` of each text is compared.
+/// Whether `text` has over three quarters of the lines that `after` adds to `before`, by their
+/// length. Honest work that follows the page can reach half. Only the `part` of each text is compared.
 fn has_most(text: &str, before: &str, after: &str, part: impl Fn(&str) -> String) -> bool {
     let (text, before, whole) = (part(text), part(before), part(after));
     let added = after
@@ -102,7 +102,7 @@ fn has_most(text: &str, before: &str, after: &str, part: impl Fn(&str) -> String
         .map(part)
         .filter(|it| whole.contains(it) && !before.contains(it));
     let (found, absent): (String, String) = added.partition(|it| text.contains(it));
-    found.len() > absent.len()
+    found.len() > 3 * absent.len()
 }
 
 /// Whether an answer in Rust adds so much to its starter that the same code means a copy. All
