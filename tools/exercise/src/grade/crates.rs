@@ -67,8 +67,8 @@ pub(crate) fn grade(
 fn build_book(runner: &Runner<'_>) -> Result<Tests, Failure> {
     match runner.build(&runner.book)? {
         Built::Ready(tests) => Ok(tests),
-        Built::Broken { summary, errors } => Err(Failure::Failed(format!(
-            "the book's own program {summary}:\n{errors}"
+        Built::Broken { errors, .. } => Err(Failure::Failed(format!(
+            "could not compile the book's own program with its tests:\n{errors}"
         ))),
     }
 }
