@@ -72,8 +72,9 @@ pub(super) fn borrowed(answer: &Answer<'_>, known: &Known<'_>) -> Vec<u32> {
                 .collect()
         };
         let (before, after) = (&known.starter, &known.solution);
-        let is_like = has_most(text, before, after, comments)
-            || is_telling(after, before) && has_most(text, before, after, |it| essence("", it));
+        let is_like = has_most(text, [before, after, after], comments)
+            || is_telling(after, before)
+                && has_most(text, [before, after, after], |it| essence("", it));
         return Vec::from_iter(is_like.then_some(answer.task.about.number));
     }
     let extension = Path::new(&answer.name).extension();
@@ -89,14 +90,15 @@ pub(super) fn borrowed(answer: &Answer<'_>, known: &Known<'_>) -> Vec<u32> {
     // Rust is read as C, because its lexer rejects a line with an open bracket.
     let code = |text: &str| essence(language.map_or("", |it| it.file), text);
     (1..=6)
-        .filter(|it| has_most(text, &ours(it - 1), &ours(*it), code))
+        .filter(|it| has_most(text, [&ours(it - 1), &ours(*it), &ours(6)], code))
         .collect()
 }
 
-/// Whether `text` has over three quarters of the lines that `after` adds to `before`, by their
-/// length. Honest work that follows the page can reach half. Only the `part` of each text is compared.
-fn has_most(text: &str, before: &str, after: &str, part: impl Fn(&str) -> String) -> bool {
-    let (text, before, whole) = (part(text), part(before), part(after));
+/// Whether `text` has over three quarters of the lines that `after` adds to `before` and that
+/// `last` still has, by their length. Honest work that follows the page can reach half. Only the
+/// `part` of each text is compared.
+fn has_most(text: &str, [before, after, last]: [&str; 3], part: impl Fn(&str) -> String) -> bool {
+    let (text, before, whole) = (part(text), part(before), part(last));
     let added = after
         .lines()
         .map(part)
@@ -177,7 +179,8 @@ mod tests {
         let own = course_file!("grader/engines/second.rs");
         let earlier = [course_file!("starter.rs")].into_iter().chain(STAGES);
         for (before, after) in earlier.zip(STAGES) {
-            let is_like = |text: &str| has_most(text, before, after, |it| essence("", it));
+            let is_like =
+                |text: &str| has_most(text, [before, after, STAGES[5]], |it| essence("", it));
             assert!(is_like(&STAGES[5].replace("votes", "ballots")) && !is_like(own));
         }
     }
