@@ -1,34 +1,25 @@
-//! A replicated counter: the example at the top of the README.
+//! A replicated counter whose state is a newtype, and so cannot gain a field. It opens the
+//! directories that it has always written; begin a new service from `sum.rs` instead.
 
 use raft_node::{Node, StateMachine};
 use serde::{Deserialize, Serialize};
-use tracing_subscriber::filter::LevelFilter;
 
 #[derive(Default, Serialize, Deserialize)]
-struct Counter {
-    total: i64,
-}
-
-#[derive(Serialize, Deserialize)]
-enum Command {
-    Add { number: i64 },
-}
+struct Counter(i64);
 
 impl StateMachine for Counter {
-    type Command = Command;
+    type Command = i64;
     type Output = i64;
     const VERSION: u32 = 2;
 
-    fn apply(&mut self, Command::Add { number }: Command) -> i64 {
-        self.total = self.total.saturating_add(number);
-        self.total
+    fn apply(&mut self, add: i64) -> i64 {
+        self.0 = self.0.saturating_add(add);
+        self.0
     }
 }
 
 #[tokio::main]
 async fn main() -> Result<(), Box<dyn std::error::Error>> {
-    let logger = tracing_subscriber::fmt().with_max_level(LevelFilter::WARN);
-    logger.with_writer(std::io::stderr).init();
     let mut words = std::env::args().skip(1);
     let directory = words.next().ok_or("usage: counter DIRECTORY [MEMBER]")?;
     let node = Node::<Counter>::open(directory);
@@ -36,8 +27,7 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
     let node = node.start().await?;
     println!("node {} at {}", node.id(), node.address());
     for line in std::io::stdin().lines() {
-        let number = line?.trim().parse()?;
-        println!("{}", node.propose(Command::Add { number }).await?);
+        println!("{}", node.propose(line?.trim().parse()?).await?);
     }
     node.stop().await;
     Ok(())

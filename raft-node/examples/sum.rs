@@ -1,4 +1,4 @@
-//! Like `counter.rs`, but with a bare number as its command. Start your own service from that one:
+//! Like `total.rs`, but with a bare number as its command. Start your own service from that one:
 //! this command cannot become an enum, because the logs of existing directories contain it.
 
 use raft_node::{Node, StateMachine};

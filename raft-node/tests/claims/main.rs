@@ -30,7 +30,7 @@ mod waiting;
 /// The program in the README is the compiled example, and is about 40 lines long.
 #[test]
 fn the_readme_shows_the_example_in_about_40_lines() {
-    let example = include_str!("../../examples/counter.rs");
+    let example = include_str!("../../examples/total.rs");
     let program = example
         .split_once("\n\n")
         .expect("the example has a header")
