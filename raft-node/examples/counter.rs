@@ -1,5 +1,5 @@
 //! A replicated counter whose state is a newtype, and so cannot gain a field. It opens the
-//! directories that it has always written; begin a new service from `sum.rs` instead.
+//! directories that it has always written; begin a new service from `total.rs` instead.
 
 use raft_node::{Node, StateMachine};
 use serde::{Deserialize, Serialize};
