@@ -97,7 +97,6 @@ impl Node {
         Ok(())
     }
 
-    // ANCHOR: turn
     fn turn(&mut self) -> Result<()> {
         let mut ready = self.raft.ready()?;
 
@@ -123,7 +122,6 @@ impl Node {
 
         Ok(self.raft.advance(ready)?)
     }
-    // ANCHOR_END: turn
 
     fn send(&mut self, message: Message) {
         let to = message.to;

@@ -1,4 +1,3 @@
-// ANCHOR: calculator
 //! The state machine: a single number that clients add to and subtract from.
 
 use std::fmt;
@@ -26,9 +25,7 @@ pub struct Overflow {
     /// The calculator's value, which the command left unchanged.
     pub value: i64,
 }
-// ANCHOR_END: calculator
 
-// ANCHOR: apply
 impl StateMachine for Calculator {
     type Command = Command;
     type Output = Result<i64, Overflow>;
@@ -43,9 +40,7 @@ impl StateMachine for Calculator {
         Ok(self.value)
     }
 }
-// ANCHOR_END: apply
 
-// ANCHOR: test
 impl Calculator {
     /// The current value.
     pub fn value(&self) -> i64 {
@@ -68,4 +63,3 @@ fn a_result_that_does_not_fit_changes_nothing() {
     assert_eq!(subtract(i64::MAX), Err(Overflow { value: -5 }));
     assert_eq!(subtract(1), Ok(-6));
 }
-// ANCHOR_END: test

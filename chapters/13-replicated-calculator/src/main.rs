@@ -1,4 +1,3 @@
-// ANCHOR: options
 //! A node of the replicated calculator.
 
 pub mod calculator;
@@ -39,9 +38,7 @@ async fn main() -> ExitCode {
     }
     ExitCode::SUCCESS
 }
-// ANCHOR_END: options
 
-// ANCHOR: run
 async fn run(options: Options) -> Result<(), Box<dyn Error>> {
     let clients = TcpListener::bind(&options.http)
         .await
@@ -60,4 +57,3 @@ async fn run(options: Options) -> Result<(), Box<dyn Error>> {
         reason = node.stopped_because() => Err(reason.into()),
     }
 }
-// ANCHOR_END: run

@@ -7,7 +7,6 @@ use tonic::Status;
 use crate::proto::{self, request_op::Kind, response_op::Answer};
 use crate::store::{KeyValue, Keys, Outcome, Refusal, Revision, Store};
 
-// ANCHOR: keys
 /// An empty `range_end` means a single key, and a zero byte means a range without an end.
 pub fn keys(start: Bytes, range_end: Bytes) -> Keys {
     let end = match range_end[..] {
@@ -17,18 +16,15 @@ pub fn keys(start: Bytes, range_end: Bytes) -> Keys {
     };
     Keys { start, end }
 }
-// ANCHOR_END: keys
 
 /// `Unavailable` invites a retry, so a write with an unknown outcome must not get it.
 #[allow(clippy::needless_pass_by_value, reason = "for `map_err`")]
-// ANCHOR: status
 pub fn status(error: Error) -> Status {
     match error {
         Error::NotDone(_) => Status::unavailable(error.to_string()),
         Error::Unknown(_) => Status::unknown(error.to_string()),
     }
 }
-// ANCHOR_END: status
 
 /// Uses etcd's words, because client libraries recognize errors by their text.
 pub fn out_of_range(refusal: Refusal) -> Status {

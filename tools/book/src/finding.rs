@@ -38,6 +38,12 @@ impl Problem {
     }
 }
 
+impl From<start::listing::Problem> for Problem {
+    fn from(problem: start::listing::Problem) -> Self {
+        Self::new(problem.what, problem.fix)
+    }
+}
+
 impl fmt::Display for Finding {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}", self.file.display())?;

@@ -49,9 +49,7 @@ impl Fence {
     }
 
     fn words(&self) -> impl Iterator<Item = &str> {
-        self.info
-            .split([',', ' ', '\t'])
-            .filter(|word| !word.is_empty())
+        start::listing::words(&self.info)
     }
 }
 

@@ -13,7 +13,7 @@ const VARIATION: u8 = 9;
 /// many each has. The last sitting ends with the chapter's own crate.
 const IN_SITTINGS: [(u8, u8); 6] = [(5, 3), (10, 4), (11, 4), (14, 2), (15, 2), (16, 3)];
 /// The subfolder of such a chapter that holds the crates of the other sittings.
-pub(crate) const SITTINGS_FOLDER: &str = "sittings";
+const SITTINGS_FOLDER: &str = "sittings";
 
 /// The folder that the repository reserves for the reader's crates.
 pub const MINE: &str = "mine";
@@ -98,11 +98,8 @@ impl Chapter {
         Self::new(self.number - 1)
     }
 
-    /// The chapter or sitting whose crate this one continues, or `None` if it begins a new crate.
+    /// The chapter whose crate this one continues, or `None` if it begins a new crate.
     pub fn continues(self) -> Option<Self> {
-        if let Some(page @ 1..) = self.sitting {
-            return self.sitting(usize::from(page) - 1);
-        }
         if self.number == VARIATION || self.number == VARIATION + 1 {
             return Self::new(VARIATION - 1);
         }
@@ -134,6 +131,6 @@ impl fmt::Display for Chapter {
     }
 }
 
-fn letter(sitting: u8) -> char {
+pub(crate) fn letter(sitting: u8) -> char {
     char::from(b'a' + sitting)
 }

@@ -1,11 +1,27 @@
 //! The crates that a reader writes while following the book.
 //!
-//! `chapters/NN-name` holds the reader's crate as it stands at the end of chapter NN.
-//! [`Chapter`] says which crate a chapter works on, and [`Sources`] reads and writes its files.
-//! `cargo start` and `cargo book follow` both use this library.
+//! Their only source is the pages: a [`Replay`] carries out one [`Page`] after another, and gives
+//! the [`Sources`] at that point. `cargo start` writes them for a reader, and `cargo sync-chapters`
+//! into `chapters/`. [`Chapter`] says which crate a chapter works on.
 
 mod chapter;
+pub mod listing;
+mod page;
+mod replay;
+mod shell;
 mod sources;
 
+use std::io;
+use std::path::Path;
+
 pub use chapter::{Chapter, MINE};
-pub use sources::{MANIFESTS, Sources};
+pub use page::Page;
+pub use replay::Replay;
+pub use sources::{MANIFEST, Sources};
+
+/// Finds the book's repository at or above `here`, and fails if there is none.
+pub fn find_repository(here: &Path) -> io::Result<&Path> {
+    here.ancestors()
+        .find(|folder| folder.join("book.toml").is_file() && folder.join("chapters").is_dir())
+        .ok_or_else(|| io::Error::other("run this command in the book's repository"))
+}

@@ -8,13 +8,13 @@ use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
-use start::{Chapter, MINE, Sources};
+use start::{Chapter, MINE, Page, Replay, Sources};
 
 const USAGE: &str = "Usage: cargo start CHAPTER [FOLDER] [--finished]";
 
 const HELP: &str = "\
 Arguments:
-  CHAPTER     The number of a chapter, from 01 to 19, or a sitting such as 10b
+  CHAPTER     The number of a chapter, from 01 to 19, or one of its pages, such as 18b
   FOLDER      A new or empty folder [default: the one in mine/ that the chapter uses]
               A path that begins with mine/ always starts in the repository's folder
 
@@ -33,8 +33,15 @@ enum Failure {
     Failed(String),
 }
 
+impl From<io::Error> for Failure {
+    fn from(error: io::Error) -> Self {
+        Self::Failed(error.to_string())
+    }
+}
+
 struct Request {
-    chapter: Chapter,
+    /// A chapter or a page, as in `05` or `18b`.
+    name: String,
     folder: Option<PathBuf>,
     finished: bool,
 }
@@ -85,45 +92,63 @@ fn parse() -> Result<Option<Request>, Failure> {
         [number, folder] => (number, Some(folder.clone())),
         [_, _, extra, ..] => return usage(format!("unexpected argument `{}`", extra.display())),
     };
-    let number = number.to_string_lossy();
-    match Chapter::parse(&number) {
-        Some(chapter) => Ok(Some(Request {
-            chapter,
-            folder,
-            finished,
-        })),
-        None if number == "17" => {
-            usage("chapter 17 has no crate for you to write: it runs raft-kv".into())
-        }
-        None => usage(format!(
-            "`{number}` is not a chapter from 01 to 19, or a sitting ({})",
-            Chapter::all_sittings()
-        )),
+    let mut name = number.to_string_lossy().to_lowercase();
+    if name.bytes().take_while(u8::is_ascii_digit).count() == 1 {
+        name.insert(0, '0');
     }
+    Ok(Some(Request {
+        name,
+        folder,
+        finished,
+    }))
+}
+
+/// Returns the positions of the first and the last page that `name` stands for.
+fn select(pages: &[Page], name: &str) -> Result<(usize, usize), Failure> {
+    let whole = name.parse().ok().and_then(Chapter::new);
+    let is_meant = |page: &Page| page.name == name || Some(page.chapter) == whole;
+    let found = (pages.iter().position(is_meant)).zip(pages.iter().rposition(is_meant));
+    found.ok_or_else(|| {
+        let names: Vec<&str> = pages.iter().map(|page| page.name.as_str()).collect();
+        Failure::Usage(match name {
+            "17" => "chapter 17 has no crate for you to write: it runs raft-kv".into(),
+            _ => format!(
+                "`{name}` is not a chapter or one of these pages: {}",
+                names.join(" ")
+            ),
+        })
+    })
 }
 
 /// Returns what to tell the reader.
 fn run(request: &Request) -> Result<String, Failure> {
-    let chapter = request.chapter;
+    let here = env::current_dir().and_then(fs::canonicalize);
+    let here = here.map_err(failed("cannot find the current folder"))?;
+    let repository = start::find_repository(&here)?;
+    let (pages, name) = (Page::all(repository)?, &request.name);
+    let (first, last) = select(&pages, name)?;
+    let chapter = pages[first].chapter;
+    let before = &pages[..if request.finished { last + 1 } else { first }];
+    let mut replay = Replay::new(repository);
+    before.iter().try_for_each(|page| replay.follow(page))?;
 
-    let (source, moment) = match chapter.continues() {
-        _ if request.finished => (chapter, "end"),
-        Some(previous) => (previous, "start"),
+    let usual = match chapter.continues() {
+        // A page may work in a copy of its chapter's crate, as 13b does.
+        _ if request.finished && first == last => replay.folder(),
+        _ if before.last().is_some_and(|it| it.chapter == chapter) => chapter.crate_folder(),
+        Some(previous) => previous.crate_folder(),
         None => {
             return Ok(format!(
-                "Chapter {chapter} begins a new crate, so there is nothing to write yet. \
+                "Chapter {name} begins a new crate, so there is nothing to write yet. \
                  In the repository's folder, run:\n\n    cargo new {}\n\n\
                  To get the crate as it stands at the end of the chapter, run:\n\n    \
-                 cargo start {chapter} --finished",
+                 cargo start {name} --finished",
                 chapter.crate_folder()
             ));
         }
     };
-    let here = env::current_dir().and_then(fs::canonicalize);
-    let here = here.map_err(failed("cannot find the current folder"))?;
-    let repository = find_repository(&here)?;
-    let usual = Path::new(source.crate_folder());
-    let mut folder = request.folder.as_deref().unwrap_or(usual).to_owned();
+    let sources = replay.sources(usual)?;
+    let mut folder = request.folder.clone().unwrap_or_else(|| usual.into());
     // The pages' commands must not create `mine/small/mine/fresh`.
     if folder.starts_with(MINE) {
         let depth = here.components().count() - repository.components().count();
@@ -134,26 +159,26 @@ fn run(request: &Request) -> Result<String, Failure> {
         let flag = if request.finished { " --finished" } else { "" };
         return Err(Failure::Failed(format!(
             "{shown} already exists, and your work is never overwritten. \
-             Rename it, or choose another folder:\n\n    cargo start {chapter} {}{flag}",
-            free_folder(chapter, repository)
+             Rename it, or choose another folder:\n\n    cargo start {name} {}{flag}",
+            free_folder(&format!("{}-{name}", chapter.crate_folder()), repository)
         )));
     }
     let up =
-        write(source, repository, &folder).map_err(failed(&format!("cannot write {shown}")))?;
+        write(sources, repository, &folder).map_err(failed(&format!("cannot write {shown}")))?;
 
+    let moment = if request.finished { "end" } else { "start" };
     let quote = if shown.contains(' ') { "\"" } else { "" };
     let note = up.map_or_else(String::new, |up| {
         format!("\n\nWhere a page has `../../` in Cargo.toml, write `{up}` instead.")
     });
     Ok(format!(
-        "{shown} is the crate as it stands at the {moment} of chapter {chapter}. \
+        "{shown} is the crate as it stands at the {moment} of chapter {name}. \
          Build it, and continue from there:\n\n    cd {quote}{shown}{quote}\n    cargo build{note}"
     ))
 }
 
-/// Writes the crate of the end of `source`. Returns what [`relocate::relocate`] returns.
-fn write(source: Chapter, repository: &Path, folder: &Path) -> io::Result<Option<String>> {
-    let mut sources = Sources::read(&source.finished(repository)?)?;
+/// Writes the crate. Returns what [`relocate::relocate`] returns.
+fn write(mut sources: Sources, repository: &Path, folder: &Path) -> io::Result<Option<String>> {
     // Cargo keeps the versions that the book was tested with, and drops the unused entries.
     let lock = fs::read_to_string(repository.join("Cargo.lock"))?;
     sources.files.insert("Cargo.lock".into(), lock);
@@ -166,12 +191,6 @@ fn write(source: Chapter, repository: &Path, folder: &Path) -> io::Result<Option
     Ok(up)
 }
 
-fn find_repository(here: &Path) -> Result<&Path, Failure> {
-    here.ancestors()
-        .find(|folder| folder.join("book.toml").is_file() && folder.join("chapters").is_dir())
-        .ok_or_else(|| Failure::Failed("run this command in the book's repository".into()))
-}
-
 fn is_free(folder: &Path) -> bool {
     match fs::read_dir(folder) {
         Ok(mut entries) => entries.next().is_none(),
@@ -179,9 +198,8 @@ fn is_free(folder: &Path) -> bool {
     }
 }
 
-fn free_folder(chapter: Chapter, repository: &Path) -> String {
-    let first = format!("{}-{chapter}", chapter.crate_folder());
-    let mut name = first.clone();
+fn free_folder(first: &str, repository: &Path) -> String {
+    let mut name = first.to_owned();
     let mut attempt = 1;
     while !is_free(&repository.join(&name)) {
         attempt += 1;

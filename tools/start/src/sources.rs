@@ -3,19 +3,19 @@
 use std::collections::BTreeMap;
 use std::fs;
 use std::io;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
-use crate::chapter::SITTINGS_FOLDER;
+use crate::{Chapter, Page, Replay};
 
 /// Where a chapter's folder has the reader's program. A node that runs there adds its data.
 const PROGRAM: [&str; 5] = ["build.rs", "examples", "proto", "src", "tests"];
 /// The tests that the reader does not type.
 const NOT_TYPED: [&str; 3] = ["tests/checks", "tests/lesson.rs", "tests/story.rs"];
 
-/// The reader's manifests, as `NN.toml`. A chapter's own manifest also builds its demo.
-pub const MANIFESTS: &str = "tools/start/manifests";
+/// The reader's manifest is only on the pages. A chapter's own also builds its demo and its checks.
+pub const MANIFEST: &str = "Cargo.toml";
 
-/// The source files of a crate, as the reader types them: without the book's anchor comments.
+/// The source files of a crate, as the reader types them.
 #[derive(Debug, Default)]
 pub struct Sources {
     /// The text of each file, by its path in the crate. The separator is `/`.
@@ -23,33 +23,43 @@ pub struct Sources {
 }
 
 impl Sources {
-    /// Reads the reader's crate from `folder`, which is the folder of a chapter or a sitting.
+    /// The program in the folder of a chapter or a sitting, with the manifest that the pages give.
+    /// Fails if the folder or a page cannot be read, or if the pages give no manifest.
+    pub fn finished(repository: &Path, chapter: Chapter) -> io::Result<Self> {
+        let mut sources = Self::read(&chapter.finished(repository)?)?;
+        let mut replay = Replay::of_manifests(repository);
+        for page in Page::all(repository)? {
+            replay.follow(&page)?;
+            if page.ends == Some(chapter) || page.name == chapter.to_string() {
+                let mut typed = replay.sources(chapter.crate_folder())?.files;
+                sources.files.extend(typed.remove_entry(MANIFEST));
+                return Ok(sources);
+            }
+        }
+        Err(io::Error::other(format!(
+            "SUMMARY.md has no page of chapter {chapter}"
+        )))
+    }
+
+    /// Reads the program in the folder of a chapter or a sitting, without a manifest.
     pub fn read(folder: &Path) -> io::Result<Self> {
         let mut sources = Self::default();
         sources.add_folder(folder, "")?;
-        let manifest = fs::read_to_string(manifest_of(folder))?;
-        sources
-            .files
-            .insert("Cargo.toml".into(), without_anchors(&manifest));
         Ok(sources)
     }
 
     fn add_folder(&mut self, folder: &Path, prefix: &str) -> io::Result<()> {
-        for entry in fs::read_dir(folder)? {
+        for entry in fs::read_dir(folder).map_err(|error| unreadable(folder, &error))? {
             let entry = entry?;
-            let name = entry.file_name().to_string_lossy().into_owned();
-            if name.starts_with('.')
-                || (prefix.is_empty() && !PROGRAM.contains(&name.as_str()))
-                || NOT_TYPED.contains(&format!("{prefix}{name}").as_str())
-            {
+            let name = format!("{prefix}{}", entry.file_name().to_string_lossy());
+            if !is_typed(&name) {
                 continue;
             }
             let path = entry.path();
             if path.is_dir() {
-                self.add_folder(&path, &format!("{prefix}{name}/"))?;
+                self.add_folder(&path, &format!("{name}/"))?;
             } else {
-                let text = without_anchors(&fs::read_to_string(path)?);
-                self.files.insert(format!("{prefix}{name}"), text);
+                self.files.insert(name, read_text(&path)?);
             }
         }
         Ok(())
@@ -66,21 +76,26 @@ impl Sources {
     }
 }
 
-/// A sitting without a manifest of its own has its chapter's.
-fn manifest_of(folder: &Path) -> PathBuf {
-    let sittings = folder.parent().filter(|it| it.ends_with(SITTINGS_FOLDER));
-    let chapter = sittings.and_then(Path::parent).unwrap_or(folder);
-    let manifests = chapter.join("..").join("..").join(MANIFESTS);
-    let [own, shared] = [folder, chapter].map(|folder| {
-        let name = folder.file_name().unwrap_or_default().to_string_lossy();
-        let number = name.split('-').next().unwrap_or_default();
-        manifests.join(format!("{number}.toml"))
-    });
-    if own.is_file() { own } else { shared }
+/// Whether this path in a chapter's folder belongs to the reader's program.
+pub(crate) fn is_typed(name: &str) -> bool {
+    let is_in = |folder: &&str| Path::new(name).starts_with(folder);
+    PROGRAM.iter().any(is_in) && !NOT_TYPED.iter().any(is_in) && !name.split('/').any(is_litter)
 }
 
-fn without_anchors(text: &str) -> String {
-    let is_anchor = |line: &str| line.contains("ANCHOR:") || line.contains("ANCHOR_END:");
-    let lines = text.lines().filter(|line| !is_anchor(line));
-    lines.flat_map(|line| [line, "\n"]).collect()
+/// Whether an editor or a file manager has left this file behind.
+pub(crate) fn is_litter(file_name: &str) -> bool {
+    file_name.starts_with(['.', '#']) || file_name.ends_with('~')
+}
+
+/// Reads a file with the line endings that it has in Git. An error names the file.
+pub(crate) fn read_text(path: &Path) -> io::Result<String> {
+    let text = fs::read_to_string(path).map_err(|error| unreadable(path, &error))?;
+    Ok(text.replace("\r\n", "\n"))
+}
+
+fn unreadable(path: &Path, error: &io::Error) -> io::Error {
+    io::Error::new(
+        error.kind(),
+        format!("cannot read {}: {error}", path.display()),
+    )
 }

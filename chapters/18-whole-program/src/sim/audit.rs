@@ -33,6 +33,7 @@ impl Promises {
         })
     }
 }
+
 /// Compares what a node knows after saving `ready` with what it would know after a restart.
 pub fn check(disk: &Disk, ready: &Ready) -> Result<()> {
     let mut committed = ready.apply.entries.iter();

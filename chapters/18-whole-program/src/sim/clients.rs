@@ -26,6 +26,7 @@ pub struct Seen {
     /// The latest status of each node that has answered.
     pub statuses: BTreeMap<u8, Status>,
 }
+
 /// Adds 1 through any node. Returns whether that was acknowledged.
 async fn take_ticket(seen: &RefCell<Seen>) -> Result<bool> {
     let outcome = client::ask(address(any_node()), Request::Add(1)).await;
@@ -39,6 +40,7 @@ async fn take_ticket(seen: &RefCell<Seen>) -> Result<bool> {
         None => Ok(true),
     }
 }
+
 /// Asks for each node's status. Returns whether they have the same sum, and are all voters.
 async fn nodes_agree(seen: &RefCell<Seen>) -> Result<bool> {
     let mut statuses = BTreeMap::new();
@@ -66,6 +68,7 @@ pub async fn run(seen: Rc<RefCell<Seen>>) -> Result {
     }
     Ok(())
 }
+
 /// Says why the clients are still waiting, long after the storm.
 pub fn why_unfinished(seen: &Seen) -> String {
     if seen.statuses.is_empty() {

@@ -31,6 +31,7 @@ pub fn directory(id: u8) -> PathBuf {
 pub fn any_node() -> u8 {
     NODES[system::below(NODES.len())]
 }
+
 /// Creates a cluster that has not run yet. A thread can have only one at a time.
 pub fn new(seed: u64) -> Sim<'static> {
     system::set_seed(seed);
@@ -45,6 +46,7 @@ pub fn new(seed: u64) -> Sim<'static> {
     }
     sim
 }
+
 /// The simulated time since the run began. A reboot does not reset it.
 fn now() -> Duration {
     turmoil::sim_elapsed().unwrap_or_default()

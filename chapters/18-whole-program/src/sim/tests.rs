@@ -32,6 +32,7 @@ fn each_fault_can_depose_a_leader() {
         assert!(works, "faults::ALL[{index}] has no effect");
     }
 }
+
 #[test]
 fn a_seed_repeats_its_run() {
     for seed in 1..=8 {

@@ -24,6 +24,7 @@ pub fn status(text: &str) -> Result<Status> {
         _ => Err(format!("{text:?} is not a status").into()),
     }
 }
+
 /// Reads an answer such as `the sum is 78`.
 pub fn sum(text: &str) -> Result<u64> {
     match numbers(text)[..] {

@@ -53,6 +53,7 @@ async fn record(
     });
     Ok(sum.is_some())
 }
+
 /// Asks for each node's status. Returns whether they have the same sum, and are all voters.
 async fn nodes_agree(seen: &RefCell<Seen>) -> Result<bool> {
     let mut statuses = BTreeMap::new();
@@ -89,6 +90,7 @@ pub async fn run(seen: Rc<RefCell<Seen>>) -> Result {
     }
     Ok(())
 }
+
 /// Says why the clients are still waiting, long after the storm.
 pub fn why_unfinished(seen: &Seen) -> String {
     if seen.statuses.is_empty() {

@@ -38,6 +38,7 @@ impl Write for File {
         Ok(())
     }
 }
+
 impl File {
     /// Creates an empty file, which takes over the name from any earlier one.
     pub fn create(path: impl AsRef<Path>) -> Result<File> {
@@ -83,6 +84,7 @@ impl File {
         cached.names.values().for_each(File::lose_power);
     }
 }
+
 /// Calls `f` with the names in the directory that contains `path`.
 fn with_names<T>(path: &Path, f: impl FnOnce(&mut BTreeMap<PathBuf, File>) -> T) -> Result<T> {
     let directory = File::open(path.parent().ok_or(NotFound)?)?;

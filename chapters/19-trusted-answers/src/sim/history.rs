@@ -25,6 +25,7 @@ pub struct Operation {
     /// The answer, or `None` if the outcome is unknown.
     pub sum: Option<u64>,
 }
+
 /// Returns the answered operations, in the order in which they must have taken effect.
 fn in_order(history: &[Operation]) -> Vec<Operation> {
     let mut answered = history.to_vec();
@@ -42,6 +43,7 @@ fn unanswered(history: &[Operation]) -> VecDeque<u128> {
     starts.sort_unstable();
     starts.into()
 }
+
 /// Checks that `history` is linearizable. The error shows the operations that prove otherwise.
 pub fn check(history: &[Operation]) -> Result<(), String> {
     let (ordered, mut reserve) = (in_order(history), unanswered(history));
@@ -77,6 +79,7 @@ pub fn check(history: &[Operation]) -> Result<(), String> {
     }
     Ok(())
 }
+
 /// Returns the last addition that made sense, and all operations that could have come next.
 fn suspects<'a>(done: &'a [Operation], rest: &'a [Operation], by: u128) -> Vec<&'a Operation> {
     let last = done.iter().rfind(|op| op.kind == Kind::Add);

@@ -4,10 +4,9 @@ use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
 
+use start::listing::Action;
+
 use crate::finding::Problem;
-use crate::reader::instruction::Action;
-use crate::reader::outline;
-use crate::reader::patch::Patch;
 
 #[derive(Default)]
 pub(super) struct Editor {
@@ -20,48 +19,19 @@ impl Editor {
         &mut self,
         folder: &Path,
         file: &str,
-        action: Action,
+        action: &Action,
         code: &str,
     ) -> Result<(), Problem> {
-        if action != Action::Try {
+        if *action != Action::Try {
             self.expect_no_experiment()?;
         }
         let path = folder.join(file);
-        let text = match (action, fs::read_to_string(&path).ok()) {
-            (Action::Create, None) | (Action::Replace, Some(_)) => code.to_owned(),
-            (Action::Create, Some(_)) => {
-                return Err(Problem::new(
-                    format!("{file} already exists"),
-                    "use `replace=`",
-                ));
-            }
-            (_, None) => return Err(missing(file)),
-            (Action::Append, Some(old)) => {
-                let is_toml = path.extension().is_some_and(|it| it == "toml");
-                format!("{old}{}{code}", if is_toml { "" } else { "\n" })
-            }
-            (Action::Edit | Action::Try, Some(old)) => {
-                let new = Patch::parse(code)?.apply(&old)?;
-                if action == Action::Try {
-                    self.experiments.push((path.clone(), old));
-                }
-                new
-            }
-        };
-        write(&path, &text)
-    }
-
-    pub(super) fn insert(
-        &self,
-        folder: &Path,
-        file: &str,
-        after: &str,
-        code: &str,
-    ) -> Result<(), Problem> {
-        self.expect_no_experiment()?;
-        let path = folder.join(file);
-        let old = fs::read_to_string(&path).map_err(|_| missing(file))?;
-        write(&path, &outline::insert_after(&old, after, code)?)
+        let old = fs::read_to_string(&path).ok();
+        let new = action.apply(file, old.as_deref(), code)?;
+        if let (Action::Try, Some(old)) = (action, old) {
+            self.experiments.push((path.clone(), old));
+        }
+        write(&path, &new)
     }
 
     pub(super) fn undo_experiments(&mut self) -> Result<(), Problem> {
@@ -80,10 +50,6 @@ impl Editor {
             "put a terminal block directly after the `try=` block",
         ))
     }
-}
-
-fn missing(file: &str) -> Problem {
-    Problem::new(format!("{file} does not exist"), "use `create=` first")
 }
 
 fn write(path: &Path, text: &str) -> Result<(), Problem> {

@@ -15,10 +15,7 @@ const SOURCE_EXTENSIONS: [&str; 3] = ["proto", "rs", "toml"];
 const MAX_DIFF_LINES: usize = 40;
 
 pub(super) fn compare(folder: &Path, chapter: Chapter, repository: &Path) -> Vec<Problem> {
-    let wanted = match chapter
-        .finished(repository)
-        .and_then(|it| Sources::read(&it))
-    {
+    let wanted = match Sources::finished(repository, chapter) {
         Ok(sources) => sources.files,
         Err(error) => return vec![Problem::new(error.to_string(), "add the chapter's crate")],
     };
@@ -32,7 +29,8 @@ pub(super) fn compare(folder: &Path, chapter: Chapter, repository: &Path) -> Vec
         };
         Some(Problem::new(
             format!("at the end of chapter {chapter}, {name} {how}"),
-            "show every line on a page, or correct the chapter's folder",
+            "run `cargo sync-chapters`; of the commands that change sources, it knows only \
+             `cargo new`, `cp`, `mv` and `rm`",
         ))
     });
     differing.chain(unlocked(folder, repository)).collect()
@@ -50,18 +48,10 @@ fn source_files(folder: &Path) -> BTreeSet<String> {
 }
 
 fn difference(wanted: &str, have: &str) -> Option<String> {
-    let without_blanks = |text: &str| -> String {
-        let lines = text
-            .lines()
-            .map(str::trim_end)
-            .filter(|line| !line.is_empty());
-        lines.flat_map(|line| [line, "\n"]).collect()
-    };
-    let (wanted, have) = (without_blanks(wanted), without_blanks(have));
     if wanted == have {
         return None;
     }
-    let diff = TextDiff::from_lines(&wanted, &have);
+    let diff = TextDiff::from_lines(wanted, have);
     let diff = diff.unified_diff().context_radius(2).to_string();
     let lines: Vec<&str> = diff.lines().take(MAX_DIFF_LINES).collect();
     Some(format!(

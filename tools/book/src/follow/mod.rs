@@ -179,11 +179,7 @@ impl Reader<'_> {
                 Instruction::File(file, action) => self
                     .terminals
                     .crate_folder()
-                    .and_then(|folder| editor.change(folder, file, *action, &block.text)),
-                Instruction::Insert { file, after } => self
-                    .terminals
-                    .crate_folder()
-                    .and_then(|folder| editor.insert(folder, file, after, &block.text)),
+                    .and_then(|folder| editor.change(folder, file, action, &block.text)),
                 Instruction::Terminal(run) => {
                     skips = skips || skip_if_missing(page, &block.text)?;
                     let ran = if skips {

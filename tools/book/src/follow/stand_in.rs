@@ -133,7 +133,7 @@ impl StandIn {
         if let Some(previous) = chapter.continues() {
             let folder = repository.join(previous.crate_folder());
             remove(&folder)?;
-            Sources::read(&previous.finished(&self.real)?)?.write(&folder)?;
+            Sources::finished(&self.real, previous)?.write(&folder)?;
             return Ok(folder);
         }
         // Even a chapter that begins a new crate finds the terminal in the previous one.

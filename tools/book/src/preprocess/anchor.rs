@@ -6,6 +6,7 @@
 use std::sync::LazyLock;
 
 use regex::Regex;
+use start::listing::item;
 
 use crate::finding::Problem;
 
@@ -47,6 +48,15 @@ pub(crate) fn cut(source: &str, anchor: &str, file: &str) -> Result<Vec<String>,
         ));
     };
     Ok(whole(&lines[start + 1..start + length].join("\n")))
+}
+
+/// Returns an item such as `Node::turn`, or a range such as `struct A..fn b`. The reader's files are
+/// written from the pages, so they have no anchors.
+pub(crate) fn cut_items(source: &str, items: &str) -> Result<Vec<String>, Problem> {
+    let lines: Vec<&str> = source.lines().collect();
+    let (first, last) = items.split_once("..").unwrap_or((items, items));
+    let range = item(&lines, first)?.start..item(&lines, last)?.end;
+    Ok(whole(&lines.get(range).unwrap_or_default().join("\n")))
 }
 
 /// Returns all lines of a file except anchor markers.

@@ -56,7 +56,6 @@ pub(crate) struct Listing {
     shown: String,
     anchor: Option<String>,
     lines: Vec<String>,
-    verbatim: Vec<String>,
 }
 
 impl Listing {
@@ -65,16 +64,8 @@ impl Listing {
         &self.lines
     }
 
-    /// The lines as they are indented in the file, which is how the reader must type them.
-    pub(crate) fn verbatim(&self) -> &[String] {
-        &self.verbatim
-    }
-
     /// The file's path in the reader's crate, if it is part of that.
     fn readers_name(&self) -> Option<&str> {
-        if self.shown.starts_with(start::MANIFESTS) {
-            return Some("Cargo.toml");
-        }
         let (folder, in_chapter) = self.shown.strip_prefix("chapters/")?.split_once('/')?;
         start::Chapter::of_name(folder).map(|_| in_chapter)
     }
@@ -85,7 +76,7 @@ impl Listing {
     }
 }
 
-/// Reads a listing. `argument` has the form `path` or `path:anchor`.
+/// Reads a listing. `argument` has the form `path`, `path:anchor` or `path:item`.
 pub(crate) fn read(
     argument: &str,
     page_folder: &Path,
@@ -123,6 +114,7 @@ pub(crate) fn read(
                 "name an anchor: the lines move when the file changes",
             ));
         }
+        Some(items) if items.contains([' ', ':']) => anchor::cut_items(&source, items)?,
         Some(anchor) => anchor::cut(&source, anchor, &shown)?,
     };
     if lines.iter().all(|line| line.trim().is_empty()) {
@@ -136,9 +128,8 @@ pub(crate) fn read(
         shown,
         lines: match anchor {
             Some(_) => anchor::dedent(&lines),
-            None => lines.clone(),
+            None => lines,
         },
-        verbatim: lines,
         anchor,
     })
 }
@@ -183,7 +174,7 @@ fn is_rust(fence: &Fence) -> bool {
 }
 
 /// The argument of the include, if the block contains nothing else.
-pub(super) fn included(fence: &Fence) -> Option<String> {
+fn included(fence: &Fence) -> Option<String> {
     let body = fence.body.trim();
     match page::directives(body).as_slice() {
         [only] if only.name == "include" && only.range == (0..body.len()) => {

@@ -148,7 +148,7 @@ impl Page<'_> {
     /// Expands a block if it is a listing.
     fn expand_fence(&mut self, fence: &Fence) -> Option<Edit> {
         let expanded = if step::is_step(fence) {
-            step::expand(fence, &self.path, self.workspace, &mut self.terminals)
+            step::expand(fence, &self.path, &mut self.terminals)
         } else if listing::is_listing(fence) {
             listing::expand(fence, self.folder(), self.workspace)
         } else {
@@ -183,7 +183,7 @@ impl Page<'_> {
             "title" => Ok(None),
             "include" => listing::read(argument, self.folder(), self.workspace).map(|_| None),
             "figure" => figure::expand(argument, self.workspace).map(Some),
-            "program" => program::expand(argument, self.folder()).map(Some),
+            "program" => program::expand(argument, &self.workspace.root).map(Some),
             "storage-case" => storage_case::expand(argument).map(Some),
             "lab" => lab::expand(argument, self.folder(), self.workspace).map(Some),
             "languages" => languages::switch(self.workspace).map(Some),

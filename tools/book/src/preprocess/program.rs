@@ -1,22 +1,22 @@
-//! `{{#program FOLDER}}` shows the reader's whole crate, with one collapsed section per file.
+//! `{{#program 10b}}` shows the reader's whole crate, with one collapsed section per file.
 
 use std::path::Path;
 
-use start::Sources;
+use start::{Chapter, Sources};
 
 use super::listing;
 use crate::finding::{Problem, counted};
 
 /// Returns the sections that replace the directive.
-pub(super) fn expand(argument: &str, page_folder: &Path) -> Result<String, Problem> {
+pub(super) fn expand(argument: &str, root: &Path) -> Result<String, Problem> {
     let wrong = |why: String| {
         Problem::new(
             format!("cannot show the program `{argument}`: {why}"),
-            "name a folder chapters/NN-name, relative to the page",
+            "name a chapter or a sitting, such as 04 or 10b",
         )
     };
-    let folder = page_folder.join(argument);
-    let sources = Sources::read(&folder).map_err(|error| wrong(error.to_string()))?;
+    let chapter = Chapter::parse(argument).ok_or_else(|| wrong("there is none".into()))?;
+    let sources = Sources::finished(root, chapter).map_err(|error| wrong(error.to_string()))?;
     let sections = sources.files.iter().map(|(name, text)| section(name, text));
     Ok(sections.collect())
 }

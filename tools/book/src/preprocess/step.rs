@@ -1,36 +1,30 @@
 //! Blocks that the reader acts on: code for one of the reader's files, or commands for a terminal.
 //!
 //! The attributes of the block become a caption that says what to do. Unlike other listings, these
-//! may be written on the page, because `cargo book follow` compiles and runs them.
+//! are written on the page, because `cargo book follow` compiles and runs them.
 
 use std::collections::BTreeSet;
 use std::path::Path;
 
+use start::listing::Action;
+
 use super::listing;
 use crate::finding::Problem;
 use crate::page::Fence;
-use crate::reader::instruction::{self, Action, Folder, Instruction, Run};
+use crate::reader::instruction::{Folder, Instruction, Run};
 use crate::reader::is_followed;
-use crate::reader::patch::Patch;
-use crate::workspace::Workspace;
 
-/// Names the item after which `append=` adds its code. A hyphen stands for a space.
-const AFTER: &str = "after=";
 /// A longer diff is hard to read.
 const MAX_DIFF_LINES: usize = 60;
 
 pub(super) fn is_step(fence: &Fence) -> bool {
-    fence.is_terminal()
-        || fence
-            .attributes()
-            .any(|it| Action::of_attribute(it).is_some())
+    fence.is_terminal() || Action::of_fence(&fence.info).is_some()
 }
 
 /// Returns the figure that replaces the block. `terminals` are those that the page has used so far.
 pub(super) fn expand(
     fence: &Fence,
     page: &Path,
-    workspace: &Workspace,
     terminals: &mut BTreeSet<u8>,
 ) -> Result<String, Problem> {
     let name = page.file_name().unwrap_or_default().to_string_lossy();
@@ -40,27 +34,19 @@ pub(super) fn expand(
             "use a listing, a plain console block or a sh block",
         ));
     }
-    let lines: Vec<String> = match listing::included(fence) {
-        Some(argument) => {
-            let folder = page.parent().unwrap_or(page);
-            listing::read(&argument, folder, workspace)?
-                .verbatim()
-                .to_vec()
-        }
-        None => fence.body.lines().map(str::to_owned).collect(),
-    };
+    let lines: Vec<String> = fence.body.lines().map(str::to_owned).collect();
     if lines.iter().all(|line| line.trim().is_empty()) {
         return Err(Problem::new("the block is empty", "fill it, or remove it"));
     }
-    let instruction = if fence.is_terminal() {
+    let instruction = if let Some((action, file)) = Action::of_fence(&fence.info).transpose()? {
+        change_of(action, file, &fence.body)?
+    } else {
         let mut run = run_of(fence)?;
         // A reader may have closed the other terminals since the last page.
         if terminals.insert(run.terminal) && run.terminal != 1 && run.folder == Folder::Unchanged {
             run.folder = Folder::OfFirstTerminal;
         }
         Instruction::Terminal(run)
-    } else {
-        change_of(fence, &lines)?
     };
     Ok(listing::figure(
         &instruction.to_string(),
@@ -99,46 +85,19 @@ fn run_of(fence: &Fence) -> Result<Run, Problem> {
     Ok(run)
 }
 
-fn change_of(fence: &Fence, lines: &[String]) -> Result<Instruction, Problem> {
-    let after = fence.attributes().find_map(|it| it.strip_prefix(AFTER));
-    let others = fence.attributes().filter(|it| !it.starts_with(AFTER));
-    let attributes: Vec<_> = others.map(Action::of_attribute).collect();
-    let (action, file) = match attributes[..] {
-        [Some((action, file))]
-            if instruction::is_inside_crate(file)
-                && (after.is_none() || action == Action::Append)
-                && action.takes_diff() == (fence.language() == "diff") =>
-        {
-            (action, file)
-        }
-        _ => {
-            return Err(Problem::new(
-                format!(
-                    "`{}` is not a change to a file of the reader's crate",
-                    fence.info
-                ),
-                "write the language and one of `create=PATH`, `replace=PATH` and `append=PATH`, \
-                 or `diff` and one of `edit=PATH` and `try=PATH`; only `append=` takes `after=`",
-            ));
-        }
+fn change_of(action: Action, file: &str, code: &str) -> Result<Instruction, Problem> {
+    action.check(code)?;
+    let limit = if action.takes_diff() {
+        MAX_DIFF_LINES
+    } else {
+        listing::MAX_LINES
     };
-    let mut limit = listing::MAX_LINES;
-    if action.takes_diff() {
-        Patch::parse(&lines.join("\n"))?.require_headings()?;
-        limit = MAX_DIFF_LINES;
-    }
-    if lines.len() > limit {
+    let length = code.lines().count();
+    if length > limit {
         return Err(Problem::new(
-            format!(
-                "listing of {} lines of {file}, more than {limit}",
-                lines.len()
-            ),
+            format!("listing of {length} lines of {file}, more than {limit}"),
             "show it in parts, each with its own explanation",
         ));
     }
-    let file = file.to_owned();
-    Ok(match after.map(|item| item.replace('-', " ")) {
-        Some(after) => Instruction::Insert { file, after },
-        None => Instruction::File(file, action),
-    })
+    Ok(Instruction::File(file.to_owned(), action))
 }

@@ -2,8 +2,6 @@
 //! `cargo book follow` reads it back from the rendered pages.
 
 pub(crate) mod instruction;
-pub(crate) mod outline;
-pub(crate) mod patch;
 pub(crate) mod transcript;
 
 /// Whether `cargo book follow` reads the page with this file name. In chapter 17, the reader writes

@@ -63,8 +63,9 @@ impl Crate {
     pub(crate) fn of_book(root: &Path, chapter: Chapter) -> Result<Self, Failure> {
         let failed = |error| Failure::Failed(format!("cannot read chapter {chapter}: {error}"));
         let folder = chapter.finished(root).map_err(failed)?;
-        let files = Sources::read(&folder).map_err(failed)?.files.into_iter();
+        let files = Sources::finished(root, chapter).map_err(failed)?.files;
         let files = files
+            .into_iter()
             .map(|(name, text)| (name.into(), text.into()))
             .collect();
         Ok(Crate { folder, files })

@@ -66,6 +66,7 @@ fn a_lonely_follower() -> Result<()> {
     assert_eq!(cluster.describe(1)?, "t2 leader [4 t2 -]");
     Ok(())
 }
+
 #[test]
 fn a_lost_leader() -> Result<()> {
     // Node 1 is cut off, but its client can still reach it.

@@ -87,6 +87,7 @@ impl Default for Store {
         }
     }
 }
+
 impl Store {
     fn put(&mut self, key: Bytes, value: Bytes, revision: Revision) {
         let old = self.data.get(&key);

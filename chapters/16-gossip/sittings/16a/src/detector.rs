@@ -11,7 +11,6 @@ use crate::rumour::{Body, Check, Message, NodeId, Rumour, State};
 /// The number of ticks in a protocol period.
 pub const PERIOD: u64 = 10;
 
-// ANCHOR: detector
 /// The failure detector of one node.
 pub struct Detector {
     id: NodeId,
@@ -25,7 +24,6 @@ pub struct Detector {
     unanswered: Option<Check>,
     random: StdRng,
 }
-// ANCHOR_END: detector
 
 struct Belief {
     rumour: Rumour,

@@ -5,7 +5,7 @@
 
 use std::ops::Range;
 
-use crate::finding::Problem;
+use super::Problem;
 
 const INDENT: &str = "    ";
 
@@ -29,10 +29,10 @@ pub(crate) fn describe(lines: &[&str], range: Range<usize>) -> String {
     names.join(", ")
 }
 
-/// Inserts `code` after the item `name`. After a method, that is inside its `impl` block.
-pub(crate) fn insert_after(text: &str, name: &str, code: &str) -> Result<String, Problem> {
-    let mut lines: Vec<&str> = text.lines().collect();
-    let items = items(&lines);
+/// Returns the indexes of the lines of the item `name`, with its documentation and attributes.
+/// Fails unless there is exactly one such item.
+pub fn item(lines: &[&str], name: &str) -> Result<Range<usize>, Problem> {
+    let items = items(lines);
     let found: Vec<&Item> = items.iter().filter(|item| item.name == name).collect();
     let [item] = found[..] else {
         let names: Vec<&str> = items.iter().map(|item| item.name.as_str()).collect();
@@ -41,7 +41,13 @@ pub(crate) fn insert_after(text: &str, name: &str, code: &str) -> Result<String,
             format!("name one that occurs once: {}", names.join(", ")),
         ));
     };
-    let end = item.lines.end;
+    Ok(item.lines.clone())
+}
+
+/// Inserts `code` after the item `name`. After a method, that is inside its `impl` block.
+pub(crate) fn insert_after(text: &str, name: &str, code: &str) -> Result<String, Problem> {
+    let mut lines: Vec<&str> = text.lines().collect();
+    let end = item(&lines, name)?.end;
     lines.splice(end..end, ["", code.trim_end()]);
     Ok(lines.iter().flat_map(|line| [line, "\n"]).collect())
 }
@@ -95,6 +101,8 @@ fn declaration(mut line: &str) -> Option<(&str, &str)> {
         "const" | "enum" | "fn" | "mod" | "struct" | "trait" | "type" | "use" => {
             rest.split([' ', '(', '<', ':', ';']).next()
         }
+        // These are in a `.proto` file.
+        "message" | "service" => rest.strip_suffix(" {"),
         _ => None,
     };
     Some((keyword, name?))

@@ -3,8 +3,8 @@
 //! Blank lines do not count when looking for the place, because readers space their code as they
 //! like.
 
+use super::Problem;
 use super::outline;
-use crate::finding::Problem;
 
 /// Stands for unchanged lines that are not shown.
 const GAP: &str = " […]";
@@ -54,7 +54,7 @@ impl<'a> Patch<'a> {
         }
         Err(Problem::new(
             "a hunk does not name its place",
-            "begin each hunk with a line such as `@@ Node::turn`; `cargo book follow` checks it",
+            "begin each hunk with a line such as `@@ Node::turn`; `cargo sync-chapters` checks it",
         ))
     }
 
