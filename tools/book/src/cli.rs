@@ -59,7 +59,7 @@ pub(crate) enum Command {
     ///
     /// Every listing must be compiled code, every link must lead somewhere, and every console block
     /// must show what its command prints. For this, `$ cargo run -p …` and `$ cargo test -p …` are
-    /// run. On the page, `[...]` stands for any lines, and `[..]` for any text within a line. Tests
+    /// run. On the page, `[...]` stands for any lines, and `«text»` for any text in a line. Tests
     /// run one at a time, in the order of their names. Every diagram's trace must match the output
     /// of its command. Lists all problems, and exits with 1 if there are any.
     Check(RunOptions),
@@ -67,8 +67,8 @@ pub(crate) enum Command {
     /// Runs the commands of the console blocks and of the diagrams' traces, and writes
     /// what they print into the pages and the traces
     ///
-    /// Lines with `[..]` and elisions `[...]` stay where they still match. Review the diff before
-    /// you commit it.
+    /// Each `[..]` becomes the `«text»` that was printed there. These holes and the elisions `[...]`
+    /// stay where they still match. Review the diff before you commit it.
     Update(RunOptions),
 
     /// Plays the reader: builds the reader's crates from the rendered pages, and runs every step
@@ -93,7 +93,8 @@ pub(crate) struct FollowOptions {
     #[arg(long = "page", value_name = "TEXT")]
     pub(crate) pages: Vec<String>,
 
-    /// Write the real output into the pages. `[..]` and `[...]` stay where they still match
+    /// Write this run into each page that no longer matches, or has a `[..]` to fill. Holes
+    /// `«text»` and elisions `[...]` stay where they still match
     #[arg(long)]
     pub(crate) update: bool,
 

@@ -17,8 +17,6 @@ use crate::reader::transcript::Input;
 const POLL: Duration = Duration::from_millis(50);
 /// How often to check for a compiler, whose time does not count.
 const COMPILER_POLL: Duration = Duration::from_secs(1);
-/// How long an update waits for the output on the page before it takes what has been printed.
-const UPDATE_LIMIT: Duration = Duration::from_secs(10);
 /// How long an update collects the output of a running program for which the page shows none.
 const COLLECT_LIMIT: Duration = Duration::from_secs(2);
 const MAX_QUOTED_LINES: usize = 30;
@@ -46,30 +44,33 @@ pub(super) enum Ending {
     Unspecified,
 }
 
-/// Returns the output if it differs from the page. After an error, the page cannot be continued.
+/// What an input has caused.
+pub(super) enum Outcome {
+    /// The expected lines, with this run's text in their holes.
+    Matched(Vec<String>),
+    /// The printed lines.
+    Differed(Vec<String>),
+}
+
+/// After an error, the page cannot be continued.
 pub(super) fn perform(
     shell: &mut Shell,
     input: &Input,
     expected: &Expectation,
     mode: Mode,
-) -> Result<Option<Vec<String>>, Problem> {
-    let limit = if mode.updates {
-        mode.limit.min(UPDATE_LIMIT)
-    } else {
-        mode.limit
-    };
+) -> Result<Outcome, Problem> {
     let mut deadline = None;
     loop {
         enter(shell, input, mode)?;
         let is_complete = match expected.ending {
             Ending::Exit(_) | Ending::Prompt => wait(shell, mode.limit, |it| it.exit.is_some())?,
-            _ => await_output(shell, input, expected, Mode { limit, ..mode })?,
+            _ => await_output(shell, input, expected, mode)?,
         };
         let result = judge(shell, input, expected, mode, is_complete);
-        let deadline = *deadline.get_or_insert_with(|| Instant::now() + limit);
+        let deadline = *deadline.get_or_insert_with(|| Instant::now() + mode.limit);
         let can_repeat =
             expected.repeat && matches!(input, Input::Command(_)) && shell.exit.is_some();
-        if matches!(result, Ok(None)) || !can_repeat || Instant::now() > deadline {
+        if matches!(result, Ok(Outcome::Matched(_))) || !can_repeat || Instant::now() > deadline {
             return result;
         }
         thread::sleep(POLL);
@@ -124,8 +125,12 @@ fn await_output(
     if mode.updates && expected.output.is_empty() {
         return wait(shell, COLLECT_LIMIT, |it| it.exit.is_some());
     }
+    // A hole at the end of a line matches before all of its text has arrived.
+    let records = mode.updates && expected.output.iter().any(|it| compare::has_hole(it));
+    let is_within_line = |output: &str| !output.trim_end_matches("> ").ends_with('\n');
     wait(shell, mode.limit, |it| {
-        it.exit.is_some() || screen::find(&expected.output, &printed(it, input, expected)).is_some()
+        let found = screen::find(&expected.output, &printed(it, input, expected));
+        it.exit.is_some() || (found.is_some() && !(records && is_within_line(&it.output())))
     })
 }
 
@@ -135,7 +140,7 @@ fn judge(
     expected: &Expectation,
     mode: Mode,
     is_complete: bool,
-) -> Result<Option<Vec<String>>, Problem> {
+) -> Result<Outcome, Problem> {
     let printed = printed(shell, input, expected);
     let fail = |what: &str, fix| {
         Err(Problem::new(
@@ -170,14 +175,20 @@ fn judge(
         (Input::Command(_), Ending::Exit(_))
     );
     let matched = if is_exact || (mode.updates && expected.output.is_empty()) {
-        compare::align(&expected.output, &printed)
+        let alignment = compare::align(&expected.output, &printed);
+        alignment
             .matches()
-            .then_some(printed.len())
+            .then(|| (printed.len(), alignment.updated()))
     } else {
         screen::find(&expected.output, &printed)
+            .map(|end| (end, screen::fill(&expected.output, &printed[..end])))
     };
-    shell.lines_shown += matched.unwrap_or(printed.len());
-    Ok(matched.is_none().then_some(printed))
+    let (shown, outcome) = match matched {
+        Some((end, filled)) => (end, Outcome::Matched(filled)),
+        None => (printed.len(), Outcome::Differed(printed)),
+    };
+    shell.lines_shown += shown;
+    Ok(outcome)
 }
 
 /// The output that earlier blocks have not shown.

@@ -16,16 +16,17 @@ mod stand_in;
 mod terminals;
 mod update;
 
-use std::env;
 use std::path::PathBuf;
 use std::rc::Rc;
 use std::time::{Duration, Instant};
+use std::{env, fs};
 
-use anyhow::{Result, bail, ensure};
+use anyhow::{Context, Result, bail, ensure};
 use start::Chapter;
 
 use crate::cli::FollowOptions;
 use crate::finding::{self, Finding, Problem, counted};
+use crate::output::recording;
 use crate::reader::instruction::Instruction;
 use crate::reader::is_followed;
 use crate::site::{self, Audience};
@@ -170,7 +171,7 @@ impl Reader<'_> {
             updates,
         };
         let mut editor = Editor::default();
-        let mut rewritten = Vec::new();
+        let mut transcripts = Vec::new();
         let mut skips = false;
         let mut reached_end = true;
         for block in &page.blocks {
@@ -185,14 +186,10 @@ impl Reader<'_> {
                     let ran = if skips {
                         Ok(None)
                     } else {
-                        self.terminals.run(*run, &block.text, mode)
+                        self.terminals.run(*run, &block.text, mode).map(Some)
                     };
-                    ran.and_then(|difference| {
-                        match difference {
-                            Some(it) if updates => rewritten.push((block, it.text)),
-                            Some(it) => self.findings.push(page.finding(block, it.problem)),
-                            None => {}
-                        }
+                    ran.and_then(|transcript| {
+                        transcripts.extend(transcript.map(|it| (block, it)));
                         editor.undo_experiments()
                     })
                 }
@@ -207,7 +204,22 @@ impl Reader<'_> {
             self.findings.push(problem.at(&page.markdown, None));
             reached_end = false;
         }
-        update::write(&self.workspace.root, page, &rewritten)?;
+        let path = self.workspace.root.join(&page.markdown);
+        let source =
+            fs::read_to_string(path).with_context(|| format!("cannot read {}", page.name))?;
+        let stale = recording::check(&page.markdown, &source);
+        let mut differences: Vec<Finding> = (transcripts.iter())
+            .filter_map(|(block, it)| Some(page.finding(block, it.difference.clone()?)))
+            .chain(stale)
+            .collect();
+        // Part of a run would contradict the rest of the page.
+        if updates && reached_end && !skips && !differences.is_empty() {
+            differences = update::find_paths(page, &transcripts, &self.stand_in.local_paths());
+            if differences.is_empty() {
+                update::write(&self.workspace.root, page, source, &transcripts)?;
+            }
+        }
+        self.findings.extend(differences);
         Ok(reached_end)
     }
 }

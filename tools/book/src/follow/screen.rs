@@ -46,3 +46,9 @@ pub(super) fn find(shown: &[String], printed: &[String]) -> Option<usize> {
     let lengths: Vec<usize> = (0..printed.len()).collect();
     appears(printed.len()).then(|| lengths.partition_point(|&length| !appears(length)))
 }
+
+/// Fills the holes of `shown` from `printed`, which ends where [`find`] has said.
+pub(super) fn fill(shown: &[String], printed: &[String]) -> Vec<String> {
+    let pattern = [&[compare::ANY_LINES.to_owned()], shown].concat();
+    compare::align(&pattern, printed).updated().split_off(1)
+}

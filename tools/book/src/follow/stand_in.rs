@@ -111,6 +111,13 @@ impl StandIn {
         self.scratch.join("repository")
     }
 
+    /// The folders whose paths differ from machine to machine.
+    pub(super) fn local_paths(&self) -> Vec<PathBuf> {
+        let ours = [&self.real, &self.scratch, &self.target].map(PathBuf::clone);
+        let home = env::home_dir().filter(|it| it.parent().is_some());
+        ours.into_iter().chain(home).collect()
+    }
+
     /// The folder for the rendered pages.
     pub(super) fn site(&self) -> PathBuf {
         self.scratch.join("site")

@@ -6,7 +6,7 @@ use std::sync::LazyLock;
 
 use regex::Regex;
 
-use super::exchange::{self, Ending, Expectation, Mode, broken};
+use super::exchange::{self, Ending, Expectation, Mode, Outcome, broken};
 use super::screen;
 use super::shell::Shell;
 use super::stand_in::StandIn;
@@ -22,9 +22,10 @@ pub(super) struct Terminals<'a> {
     shells: BTreeMap<u8, Shell>,
 }
 
-/// A block whose commands print something other than the page shows.
-pub(super) struct Difference {
-    pub(super) problem: Problem,
+/// What the commands of a block have printed.
+pub(super) struct Transcript {
+    /// How that differs from the page, apart from its holes.
+    pub(super) difference: Option<Problem>,
     /// The block with the real output.
     pub(super) text: String,
 }
@@ -59,12 +60,7 @@ impl<'a> Terminals<'a> {
         self.shells.clear();
     }
 
-    pub(super) fn run(
-        &mut self,
-        run: Run,
-        text: &str,
-        mode: Mode,
-    ) -> Result<Option<Difference>, Problem> {
+    pub(super) fn run(&mut self, run: Run, text: &str, mode: Mode) -> Result<Transcript, Problem> {
         let stand_in = self.stand_in;
         let shell = self.prepare(run, mode)?;
         let exchanges = transcript::parse(text);
@@ -79,12 +75,15 @@ impl<'a> Terminals<'a> {
             stand_in
                 .prepare_crate(&shell.folder)
                 .map_err(|error| broken(&error))?;
-            let printed = exchange::perform(shell, &exchange.input, &expected, mode)
+            let outcome = exchange::perform(shell, &exchange.input, &expected, mode)
                 .map_err(|it| Problem::new(format!("{subject}: {}", it.what), it.fix))?;
             lines.extend(exchange.typed.iter().cloned());
-            let Some(printed) = printed else {
-                lines.extend(exchange.output.iter().cloned());
-                continue;
+            let printed = match outcome {
+                Outcome::Differed(printed) => printed,
+                Outcome::Matched(filled) => {
+                    lines.extend(refill(&exchange.output, &filled));
+                    continue;
+                }
             };
             let alignment = compare::align(&expected.output, &printed);
             diffs.push(format!(
@@ -100,13 +99,11 @@ impl<'a> Terminals<'a> {
         if run.terminal == 1 {
             self.folder = self.shells[&1].folder.clone();
         }
-        Ok((!diffs.is_empty()).then(|| Difference {
-            problem: Problem::new(
-                diffs.join("\n"),
-                "run `cargo book follow --update`, or fix the program",
-            ),
+        let fix = "run `cargo book follow --update`, or fix the program";
+        Ok(Transcript {
+            difference: (!diffs.is_empty()).then(|| Problem::new(diffs.join("\n"), fix)),
             text: lines.join("\n"),
-        }))
+        })
     }
 
     /// Opens the block's terminal if necessary, and goes to the folder that the caption names.
@@ -137,6 +134,19 @@ impl<'a> Terminals<'a> {
         exchange::await_prompt(shell, mode)?;
         Ok(shell)
     }
+}
+
+/// Replaces only the lines with holes, because `filled` lacks the lines that do not count.
+fn refill(shown: &[String], filled: &[String]) -> Vec<String> {
+    let has_hole = |line: &&String| compare::has_hole(line) && !screen::is_progress(line);
+    let mut filled = filled.iter().filter(has_hole);
+    let refilled = |line| {
+        has_hole(&line)
+            .then(|| filled.next())
+            .flatten()
+            .unwrap_or(line)
+    };
+    shown.iter().map(refilled).cloned().collect()
 }
 
 fn expectation(run: Run, exchange: &Exchange, next: Option<&Exchange>) -> Expectation {

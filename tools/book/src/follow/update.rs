@@ -1,38 +1,48 @@
 //! `cargo book follow --update`: writes the real output of terminal blocks into a page's source.
 
 use std::fs;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, ensure};
 
 use super::rendered::{Block, Page};
+use super::terminals::Transcript;
+use crate::finding::{Finding, Problem};
+use crate::output::recording;
 use crate::page::{self, Fence};
-use crate::reader::instruction::Instruction;
 
-/// `rewritten` holds blocks of `page` in their order, each with its new text.
-pub(super) fn write(root: &Path, page: &Page, rewritten: &[(&Block, String)]) -> Result<()> {
-    if rewritten.is_empty() {
-        return Ok(());
-    }
+/// Reports the blocks that would show one of these paths.
+pub(super) fn find_paths(
+    page: &Page,
+    run: &[(&Block, Transcript)],
+    paths: &[PathBuf],
+) -> Vec<Finding> {
+    let find = |(block, transcript): &(&Block, Transcript)| {
+        let has_path = |line: &&str| paths.iter().any(|it| line.contains(&*it.to_string_lossy()));
+        let line = transcript.text.lines().find(has_path)?;
+        let what = format!("the page would show a path of this machine:\n{line}");
+        Some(page.finding(block, Problem::new(what, "leave the line out with `[...]`")))
+    };
+    run.iter().filter_map(find).collect()
+}
+
+/// `run` holds all terminal blocks of `page` in their order, and `source` is the page's text.
+pub(super) fn write(
+    root: &Path,
+    page: &Page,
+    mut source: String,
+    run: &[(&Block, Transcript)],
+) -> Result<()> {
     let (path, shown) = (root.join(&page.markdown), page.markdown.display());
-    let mut source = fs::read_to_string(&path).with_context(|| format!("cannot read {shown}"))?;
     let fences: Vec<Fence> = page::fences(&source)
         .into_iter()
         .filter(Fence::is_terminal)
         .collect();
-    let blocks = page
-        .blocks
-        .iter()
-        .filter(|it| matches!(it.instruction, Instruction::Terminal(_)));
-    let blocks: Vec<&Block> = blocks.collect();
     let changed =
         || format!("cannot update {shown}: its terminal blocks are not those that were run");
-    ensure!(fences.len() == blocks.len(), changed());
+    ensure!(fences.len() == run.len(), changed());
     // Iterate backwards, because a replacement shifts the text after it.
-    for (fence, block) in fences.iter().zip(blocks).rev() {
-        let Some((_, text)) = rewritten.iter().find(|(it, _)| std::ptr::eq(*it, block)) else {
-            continue;
-        };
+    for (fence, (block, Transcript { text, .. })) in fences.iter().zip(run).rev() {
         ensure!(
             fence
                 .body
@@ -47,7 +57,8 @@ pub(super) fn write(root: &Path, page: &Page, rewritten: &[(&Block, String)]) ->
         let body = fence.body_range(&source);
         source.replace_range(body, &page::indent_lines(text, &fence.indent));
     }
-    fs::write(&path, source).with_context(|| format!("cannot write {shown}"))?;
+    fs::write(&path, recording::stamped(&source))
+        .with_context(|| format!("cannot write {shown}"))?;
     println!("updated {shown}");
     Ok(())
 }

@@ -1,14 +1,21 @@
 //! Compares the output of a program with the output on the page.
 //!
-//! On the page, a line `[...]` (an elision) stands for any number of lines, and `[..]` stands for
-//! any text within a line. As in a diff, the comparison finds the alignment of the two texts that
-//! has the lowest edit cost. The texts match if this cost is zero. `cargo book update` uses the
-//! same alignment to decide which lines and elisions to keep.
+//! On the page, a line `[...]` (an elision) stands for any number of lines, and a hole for any text
+//! within a line. An author writes a hole as `[..]`, and an update fills it, as in `node «2»`.
+//!
+//! As in a diff, the comparison finds the alignment of the two texts that has the lowest edit cost.
+//! The texts match if this cost is zero. An update uses the same alignment to decide which holes
+//! and elisions to keep.
 
 use std::fmt::Write;
+use std::sync::LazyLock;
+
+use regex::Regex;
 
 pub(crate) const ANY_LINES: &str = "[...]";
 const ANY_TEXT: &str = "[..]";
+static HOLE: LazyLock<Regex> =
+    LazyLock::new(|| Regex::new(r"«[^«»\n]*»|\[\.\.\]").expect("a constant pattern"));
 
 /// Changing a line must cost less than deleting it. Suppose that a line next to an elision is out
 /// of date. If deleting were cheaper, an update would delete that line instead of correcting it,
@@ -28,6 +35,7 @@ const CONTEXT: usize = 2;
 enum Pair {
     Same {
         shown: usize,
+        printed: usize,
     },
     /// A printed line that an elision covers.
     Elided,
@@ -51,10 +59,11 @@ pub(crate) struct Alignment<'a> {
 }
 
 pub(crate) fn align<'a>(shown: &'a [String], printed: &'a [String]) -> Alignment<'a> {
+    let patterns: Vec<String> = shown.iter().map(|line| emptied(line)).collect();
     Alignment {
         shown,
         printed,
-        pairs: trace(shown, printed, &costs(shown, printed)),
+        pairs: trace(&patterns, printed, &costs(&patterns, printed)),
     }
 }
 
@@ -101,7 +110,10 @@ fn trace(shown: &[String], printed: &[String], costs: &[Vec<u32>]) -> Vec<Pair> 
                 s += 1;
             }
         } else if both && line_matches(&shown[s], &printed[p]) && cost == costs[s + 1][p + 1] {
-            pairs.push(Pair::Same { shown: s });
+            pairs.push(Pair::Same {
+                shown: s,
+                printed: p,
+            });
             (s, p) = (s + 1, p + 1);
         } else if both && cost == costs[s + 1][p + 1] + CHANGED {
             pairs.push(Pair::Changed {
@@ -124,23 +136,38 @@ fn is_elision(line: &str) -> bool {
     line.trim() == ANY_LINES
 }
 
-fn line_matches(shown: &str, printed: &str) -> bool {
-    let mut parts = shown.split(ANY_TEXT);
-    let first = parts.next().unwrap_or_default();
-    let Some(mut rest) = printed.strip_prefix(first) else {
-        return false;
-    };
-    let mut parts: Vec<&str> = parts.collect();
-    let Some(last) = parts.pop() else {
-        return rest.is_empty();
-    };
-    for part in parts {
-        let Some(at) = rest.find(part) else {
-            return false;
+pub(crate) fn has_hole(text: &str) -> bool {
+    HOLE.is_match(text)
+}
+
+/// Whether the line has a hole that no run has filled.
+pub(crate) fn is_unfilled(line: &str) -> bool {
+    HOLE.find_iter(line).any(|hole| hole.as_str() == ANY_TEXT)
+}
+
+fn emptied(line: &str) -> String {
+    HOLE.replace_all(line, ANY_TEXT).into_owned()
+}
+
+fn line_matches(pattern: &str, printed: &str) -> bool {
+    fill(pattern, printed).is_some()
+}
+
+/// Fills each `[..]` of `pattern` with its part of `printed`, if the two match.
+fn fill(pattern: &str, printed: &str) -> Option<String> {
+    let mut parts = pattern.split(ANY_TEXT).peekable();
+    let first = parts.next()?;
+    let mut rest = printed.strip_prefix(first)?;
+    let mut filled = first.to_owned();
+    while let Some(part) = parts.next() {
+        let (text, after) = match parts.peek() {
+            Some(_) => rest.split_once(part)?,
+            None => (rest.strip_suffix(part)?, ""),
         };
-        rest = &rest[at + part.len()..];
+        filled.extend(["«", text, "»", part]);
+        rest = after;
     }
-    rest.ends_with(last)
+    rest.is_empty().then_some(filled)
 }
 
 impl Alignment<'_> {
@@ -148,13 +175,15 @@ impl Alignment<'_> {
         self.pairs.iter().all(Pair::is_fine)
     }
 
-    /// The new output for the page: the printed lines, except that each `[...]` or `[..]` that
-    /// still matches is kept.
+    /// The new output for the page: the printed lines, with each elision and hole that still
+    /// matches.
     pub(crate) fn updated(&self) -> Vec<String> {
         let mut lines = Vec::new();
         for pair in &self.pairs {
             match *pair {
-                Pair::Same { shown } => lines.push(self.shown[shown].clone()),
+                Pair::Same { shown, printed } => {
+                    lines.extend(fill(&emptied(&self.shown[shown]), &self.printed[printed]));
+                }
                 Pair::Elision => lines.push(ANY_LINES.to_string()),
                 Pair::Changed { printed, .. } | Pair::New { printed } => {
                     lines.push(self.printed[printed].clone());
@@ -178,7 +207,7 @@ impl Alignment<'_> {
                 continue;
             }
             match *pair {
-                Pair::Same { shown } => diff.push(format!("  {}", self.shown[shown])),
+                Pair::Same { shown, .. } => diff.push(format!("  {}", self.shown[shown])),
                 Pair::Elision => diff.push(format!("  {ANY_LINES}")),
                 Pair::Elided => {}
                 Pair::Changed { shown, printed } => {
@@ -237,6 +266,8 @@ mod tests {
         assert!(matches("took [..] ms", "took 12 ms"));
         assert!(matches("[..]b[..]", "abc"));
         assert!(matches("x[..]", "x"));
+        assert!(matches("«1» of «»", "2 of 3"));
+        assert!(!matches("«1» of «2»", "1 or 2"));
         assert!(!matches("took [..] ms", "took 12 s"));
         // The same `b` must not match twice.
         assert!(!matches("a[..]b[..]b", "ab"));
@@ -250,7 +281,7 @@ mod tests {
         );
         assert_eq!(
             updated("took [..] ms\nold", "took 9 ms\nnew"),
-            "took [..] ms\nnew"
+            "took «9» ms\nnew"
         );
         assert_eq!(updated("took [..] ms", "took 9 s"), "took 9 s");
         assert_eq!(updated("", "a\nb"), "a\nb");

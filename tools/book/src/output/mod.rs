@@ -8,6 +8,7 @@
 mod block;
 mod command;
 pub(crate) mod compare;
+pub(crate) mod recording;
 mod run;
 mod trace;
 mod update;
@@ -49,6 +50,9 @@ pub(crate) fn check(workspace: &Workspace, options: &RunOptions) -> Result<Outpu
     let mut check = OutputCheck::default();
     let pages = read_pages(workspace, &options.pages)?;
     for page in &pages {
+        check
+            .findings
+            .extend(recording::check(&page.shown, &page.text));
         for fence in page::fences(&page.text) {
             if !is_output_block(&fence) {
                 continue;

@@ -84,7 +84,11 @@ fn new_body(workspace: &Workspace, runner: &mut Runner, fence: &Fence) -> Result
         }
         let alignment = compare::align(&step.expected, &printed);
         lines.push(format!("$ {}", step.command));
-        lines.extend(alignment.updated());
+        if alignment.matches() && !step.expected.iter().any(|it| compare::is_unfilled(it)) {
+            lines.extend(step.expected.iter().cloned());
+        } else {
+            lines.extend(alignment.updated());
+        }
         lines.extend(std::iter::repeat_n(String::new(), step.blank_after));
     }
     Ok(trimmed(&lines.join("\n")))
