@@ -30,7 +30,10 @@ impl Sources {
         let mut replay = Replay::of_manifests(repository);
         for page in Page::all(repository)? {
             replay.follow(&page)?;
-            if page.ends == Some(chapter) || page.name == chapter.to_string() {
+            if page
+                .ends
+                .is_some_and(|it| it == chapter || it.last_sitting() == Some(chapter))
+            {
                 let mut typed = replay.sources(chapter.crate_folder())?.files;
                 sources.files.extend(typed.remove_entry(MANIFEST));
                 return Ok(sources);

@@ -20,21 +20,10 @@ members = ["chapters/01", "engine"]
 exclude = ["mine", "mine/small"]
 "#;
 
-const MANIFEST: &str = r#"[package]
-name = "small"
-version = "0.1.0"
-edition = "2024"
-
-[dependencies]
-engine = { path = "../../engine" }
-"#;
-
 const MAIN: &str = r#"mod sum;
 
 fn main() {
-    // ANCHOR: print
     println!("the sum is {}", sum::of(engine::ONE, 2));
-    // ANCHOR_END: print
 }
 "#;
 
@@ -44,12 +33,12 @@ const SUM: &str = "pub fn of(a: u8, b: u8) -> u8 {\n    a + b\n}\n";
 const BLOCKS: [&str; 8] = [
     "```console,terminal=1\n$ cargo new mine/small\n$ cd mine/small\n```",
     "```toml,append=Cargo.toml\nengine = { path = \"../../engine\" }\n```",
-    "```rust,create=src/sum.rs\n{{#include ../../chapters/01-first/src/sum.rs}}\n```",
+    "```rust,create=src/sum.rs\npub fn of(a: u8, b: u8) -> u8 {\n    a + b\n}\n```",
     "```rust,replace=src/main.rs\nfn main() {\n    println!(\"the sum is {}\", sum::of(engine::ONE, 2));\n}\n```",
     "```diff,edit=src/main.rs\n@@ fn main\n+mod sum;\n+\n fn main() {\n```",
     "```diff,try=src/sum.rs\n@@ fn of\n-    a + b\n+    a * b\n```",
     "```console,terminal=1\n$ cargo run -q\nthe sum is 2\n```",
-    "```console,terminal=1\n$ cargo run\nthe [..] is 3\n```",
+    "```console,terminal=1\n$ cargo run\nthe sum is 3\n```",
 ];
 
 const SECOND_PAGE: &str = "# Second
@@ -85,10 +74,6 @@ impl Tutorial {
             ("01-first", MAIN),
             ("02-second", &MAIN.replace("2))", "7))")),
         ] {
-            book.write(
-                &format!("tools/start/manifests/{}.toml", &chapter[..2]),
-                MANIFEST,
-            );
             book.write(&format!("chapters/{chapter}/src/main.rs"), main);
             book.write(&format!("chapters/{chapter}/src/sum.rs"), SUM);
         }
@@ -211,6 +196,50 @@ fn wrong_output_fails_and_an_update_corrects_it() {
         .follow(&["--page", "01-", "--update"])
         .assert_success();
     assert_eq!(tutorial.book.read(FIRST), page);
+}
+
+/// Two terminals print what the file `leader` says.
+const ELECTION: &str = "```console,terminal=1,running\n\
+    $ echo up; printf 'leader: '; cat $NOTES/leader -\nleader: [..]\n```\n\
+    ```console,terminal=2\n$ echo ask $(cat $NOTES/leader) now\nask [..] now\n```\n";
+const UPDATE: [&str; 3] = ["--page", "02-", "--update"];
+
+#[test]
+fn all_holes_of_a_page_are_filled_from_one_run_and_only_when_necessary() {
+    let tutorial = Tutorial::with_terminals(ELECTION);
+    let book = &tutorial.book;
+    let record = |leader| {
+        book.write("leader", leader);
+        tutorial.follow(&UPDATE).assert_success();
+        book.read(SECOND)
+    };
+    book.check()
+        .finds(&format!("{SECOND}:5"), "readers would see `[..]`");
+    let first = record("one\n");
+    assert!(
+        first.contains("\nleader: «one»\n") && first.contains("\nask «one» now\n"),
+        "{first}"
+    );
+    assert_eq!(record("two\n"), first);
+
+    for (old, new) in [("» now", "» later"), ("ask «one»", "ask «invented»")] {
+        book.write(SECOND, &first.replace(old, new));
+        book.check()
+            .finds(SECOND, "the terminal blocks are no longer those");
+    }
+    assert_eq!(record("two\n").matches("«two»").count(), 2);
+    tutorial.follow(&UPDATE[..2]).assert_success();
+}
+
+#[test]
+fn neither_half_a_run_nor_a_local_path_is_recorded() {
+    for (command, said) in [("false", "exit code 1"), ("pwd", "a path of this machine")] {
+        let blocks = format!("{ELECTION}```console,terminal=2\n$ {command}\n[..]\n```\n");
+        let tutorial = Tutorial::with_terminals(&blocks);
+        tutorial.book.write("leader", "one\n");
+        assert_says(&tutorial.follow(&UPDATE), said);
+        assert!(tutorial.book.read(SECOND).ends_with(&blocks));
+    }
 }
 
 #[test]

@@ -29,8 +29,8 @@ fn an_output_that_differs_fails_the_check_and_shows_the_difference() {
 
 #[test]
 fn elisions_stand_for_lines_and_for_text() {
-    passes("```console\n$ cargo run -p ch01-program\n[...]\ntw[..]\n[...]\n```");
-    passes("```console\n$ cargo run -p ch01-program -- 'a b'\nargument a [..]\n```");
+    passes("```console\n$ cargo run -p ch01-program\n[...]\ntw«o»\n[...]\n```");
+    passes("```console\n$ cargo run -p ch01-program -- 'a b'\nargument a «other»\n```");
 }
 
 #[test]
@@ -87,7 +87,7 @@ fn an_unexpected_exit_code_fails_the_check() {
 fn a_test_run_is_shown_with_an_elision_for_its_time() {
     passes(
         "```console\n$ cargo test -p ch01-program\n\nrunning 1 test\ntest it_holds ... ok\n\n\
-         test result: ok. 1 passed; [..] finished in [..]s\n```",
+         test result: ok. 1 passed; «0 failed;» finished in «9»s\n```",
     );
 }
 

@@ -9,8 +9,8 @@ pub(crate) fn chapter(text: &str) -> Book {
     let summary = book.read("book/src/SUMMARY.md") + "- [Chapter](01-page.md)\n";
     book.write("book/src/SUMMARY.md", &summary);
     book.write(
-        "tools/start/manifests/01.toml",
-        "# ANCHOR: all\n[package]\n# ANCHOR_END: all\n",
+        "chapters/01-page/proto/a.proto",
+        "service A {\n}\nmessage B {\n}\nmessage C {\n}\n",
     );
     book.write(PAGE, text);
     book
@@ -22,8 +22,10 @@ fn captions_say_what_to_do_and_the_check_runs_no_terminal_block() {
         "# Chapter\n\n```rust,append=src/node.rs\nfn f() {}\n```\n\n\
          ```rust,append=src/node.rs,after=fn-f\nfn g() {}\n```\n\n\
          ```console,terminal=2,running\n$ false\n```\n\n\
-         ```toml\n{{#include ../../tools/start/manifests/01.toml}}\n```\n\n\
-         {{#program ../../chapters/01}}\n",
+         ```console,terminal=1\n$ cd mine/small\n```\n\n\
+         ```toml,create=Cargo.toml\n[package]\n```\n\n\
+         ```proto\n{{#include ../../chapters/01-page/proto/a.proto:service A..message B}}\n```\n\n\
+         {{#program 01}}\n",
     );
     book.check().assert_success();
     let html = book.read("target/book/01-page.html");
@@ -31,11 +33,16 @@ fn captions_say_what_to_do_and_the_check_runs_no_terminal_block() {
         ">src/node.rs · add at the end<",
         ">src/node.rs · add after fn f<",
         ">Terminal 2 · in the same folder as terminal 1 · leave it running<",
-        ">Cargo.toml · nothing to type<",
+        ">proto/a.proto · nothing to type<",
         "<summary><code>Cargo.toml</code> (1 line)</summary>",
     ] {
         assert!(html.contains(text), "the page lacks {text}");
     }
+    // The whole program has each item once more.
+    assert_eq!(
+        ["message B", "message C"].map(|it| html.matches(it).count()),
+        [2, 1]
+    );
 }
 
 #[test]

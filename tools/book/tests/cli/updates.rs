@@ -23,13 +23,13 @@ fn an_update_makes_a_stale_block_pass_and_keeps_the_rest_of_the_page() {
 fn an_update_keeps_the_elisions_that_still_match() {
     let book = Book::with_page(
         "# Page\n\n```console\n$ cargo run -p ch01-program\no[..]\n[...]\nold\n\n\
-         $ cargo run -p ch01-program -- x\nargument [..]\n```\n",
+         $ cargo run -p ch01-program -- x\nargument «y»\n```\n",
     );
     book.run(&["update"]).assert_success();
     assert_eq!(
         book.read("book/src/page.md"),
-        "# Page\n\n```console\n$ cargo run -p ch01-program\no[..]\n[...]\nnode\n\n\
-         $ cargo run -p ch01-program -- x\nargument [..]\n```\n",
+        "# Page\n\n```console\n$ cargo run -p ch01-program\no«ne»\n[...]\nnode\n\n\
+         $ cargo run -p ch01-program -- x\nargument «y»\n```\n",
     );
 }
 

@@ -28,6 +28,21 @@ fn ten_is_doubled() {
 }
 "#;
 
+/// Writes the page that shows the reader's manifest.
+pub(crate) fn write_page(tiny: &Tiny, number: &str, manifest: &str) {
+    let folder = start::Chapter::parse(number).unwrap().crate_folder();
+    let page = format!(
+        "```console,terminal=1,repository\n$ cd {folder}\n```\n\
+         ```toml,create=Cargo.toml\n{}\n```\n",
+        manifest.trim_end()
+    );
+    tiny.write(&format!("book/src/{number}-with-code.md"), &page);
+    tiny.write(
+        "book/src/SUMMARY.md",
+        &format!("- [Page]({number}-with-code.md)"),
+    );
+}
+
 fn with_chapter(number: &str) -> Tiny {
     let tiny = Tiny::new();
     let write = |name, text| tiny.write(&format!("chapters/{number}-tiny/{name}"), text);
@@ -35,7 +50,7 @@ fn with_chapter(number: &str) -> Tiny {
     write("src/main.rs", PROGRAM);
     write("tests/lesson.rs", LESSON);
     tiny.write("chapters/00-earlier/tests/checks/ten.rs", SHARED);
-    tiny.write(&format!("tools/start/manifests/{number}.toml"), MANIFEST);
+    write_page(&tiny, number, MANIFEST);
     tiny
 }
 
@@ -155,7 +170,7 @@ fn chapter_18_needs_both_the_simulation_of_the_book_and_that_of_the_reader() {
     tiny.write("chapters/18-tiny/src/main.rs", &main);
     tiny.write("chapters/18-tiny/src/sim/mod.rs", SIM);
     tiny.write("chapters/18-tiny/tests/cluster.rs", CLUSTER);
-    tiny.write("tools/start/manifests/18.toml", MANIFEST);
+    write_page(&tiny, "18", MANIFEST);
     let weak = "pub struct Extra; #[test] fn a() {}";
     let unit = "{}\n#[cfg(test)]\nmod tests { use crate::sim::Extra; }";
     for (old, new, sim, code, said) in [

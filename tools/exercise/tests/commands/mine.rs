@@ -41,7 +41,7 @@ fn the_aliases_find_the_tools_from_inside_a_crate() {
 fn test_takes_the_named_crate_or_the_current_one_or_the_usual_one() {
     let tiny = Tiny::new();
     let manifest = "[package]\nname = 'small'\nedition = '2024'";
-    tiny.write("tools/start/manifests/01.toml", manifest);
+    crate::lesson::write_page(&tiny, "01", manifest);
     for folder in ["chapters/01-tiny", "mine/small", "mine/fresh"] {
         tiny.write(&format!("{folder}/Cargo.toml"), manifest);
         let main = format!("const FOLDER: &str = \"{folder}\";\n");

@@ -1,83 +1,6 @@
-//! Runs `cargo start` as readers do, in a small repository.
+//! `cargo start`, as readers use it.
 
-use std::fs;
-use std::path::{Path, PathBuf};
-use std::process::Command;
-
-use tempfile::TempDir;
-
-const MANIFEST: &str = "[package]\nname = \"small\"\nedition = \"2024\"\n\n\
-    [dependencies]\nengine = { path = \"../../engine\" }\n";
-
-struct Repository {
-    parent: TempDir,
-}
-
-impl Repository {
-    fn new() -> Self {
-        let repository = Self {
-            parent: tempfile::tempdir().unwrap(),
-        };
-        for (name, text) in [
-            ("book.toml", ""),
-            ("Cargo.lock", "version = 4\n"),
-            (
-                "Cargo.toml",
-                "[workspace]\nmembers = [\"engine\"]\nexclude = [\"mine\"]\n",
-            ),
-            ("engine/Cargo.toml", "[package]\nname = \"engine\"\n"),
-            ("engine/src/lib.rs", ""),
-            ("tools/start/manifests/01.toml", MANIFEST),
-            ("tools/start/manifests/02.toml", MANIFEST),
-            ("tools/start/manifests/08.toml", MANIFEST),
-            ("tools/start/manifests/09.toml", MANIFEST),
-            (
-                "chapters/01-a/src/main.rs",
-                "// ANCHOR: a\n// one\n// ANCHOR_END: a\n",
-            ),
-            ("chapters/02-b/src/main.rs", "// two\n"),
-            ("chapters/08-c/src/main.rs", "// eight\n"),
-            ("chapters/09-d/src/main.rs", "// nine\n"),
-            ("tools/start/manifests/10.toml", MANIFEST),
-            ("chapters/10-e/src/main.rs", "// ten\n"),
-            ("chapters/10-e/sittings/10a/src/main.rs", "// a\n"),
-            ("chapters/10-e/sittings/10c/src/main.rs", "// c\n"),
-            ("tools/start/manifests/12.toml", MANIFEST),
-            ("chapters/12-f/src/main.rs", "// twelve\n"),
-        ] {
-            let path = repository.path(name);
-            fs::create_dir_all(path.parent().unwrap()).unwrap();
-            fs::write(path, text).unwrap();
-        }
-        repository
-    }
-
-    fn path(&self, name: &str) -> PathBuf {
-        self.parent.path().join("the book").join(name)
-    }
-
-    fn read(&self, name: &str) -> String {
-        fs::read_to_string(self.path(name)).unwrap()
-    }
-
-    /// Asserts the exit code, and returns what was printed.
-    #[track_caller]
-    fn start(&self, arguments: &[&str], code: i32) -> String {
-        run(env!("CARGO_BIN_EXE_start"), arguments, &self.path(""), code)
-    }
-}
-
-#[track_caller]
-fn run(program: &str, arguments: &[&str], folder: &Path, code: i32) -> String {
-    let output = Command::new(program)
-        .args(arguments)
-        .current_dir(folder)
-        .output()
-        .unwrap();
-    let printed = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
-    assert_eq!(output.status.code(), Some(code), "{printed}");
-    printed
-}
+use crate::repository::{MANIFEST, Repository, run};
 
 #[test]
 fn a_chapter_starts_with_the_end_of_the_one_before_it() {
@@ -102,7 +25,16 @@ fn a_sitting_starts_with_the_end_of_the_one_before_it() {
     }
     repository.start(&["10d", "--finished"], 0);
     assert_eq!(repository.read("mine/small/src/main.rs"), "// ten\n");
-    assert!(repository.start(&["10e"], 2).contains("10a to 10d"));
+    assert!(repository.start(&["10e"], 2).contains("10a 10b 10c 10d"));
+}
+
+#[test]
+fn a_page_needs_no_committed_crate() {
+    let repository = Repository::new();
+    repository.start(&["18b"], 0);
+    assert_eq!(repository.read("mine/small/src/main.rs"), "// calm\n");
+    repository.start(&["18", "mine/end", "--finished"], 0);
+    assert_eq!(repository.read("mine/end/src/main.rs"), "// storm\n");
 }
 
 #[test]

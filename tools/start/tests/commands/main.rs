@@ -1,0 +1,5 @@
+//! Runs both commands in a small repository.
+
+mod repository;
+mod start;
+mod sync;
