@@ -17,8 +17,6 @@ use crate::reader::transcript::Input;
 const POLL: Duration = Duration::from_millis(50);
 /// How often to check for a compiler, whose time does not count.
 const COMPILER_POLL: Duration = Duration::from_secs(1);
-/// How long an update collects the output of a running program for which the page shows none.
-const COLLECT_LIMIT: Duration = Duration::from_secs(2);
 const MAX_QUOTED_LINES: usize = 30;
 
 #[derive(Debug, Clone, Copy)]
@@ -122,9 +120,6 @@ fn await_output(
             it.exit.is_some() || it.has_started_program()
         })?;
     }
-    if mode.updates && expected.output.is_empty() {
-        return wait(shell, COLLECT_LIMIT, |it| it.exit.is_some());
-    }
     // A hole at the end of a line matches before all of its text has arrived.
     let records = mode.updates && expected.output.iter().any(|it| compare::has_hole(it));
     let is_within_line = |output: &str| !output.trim_end_matches("> ").ends_with('\n');
@@ -174,7 +169,7 @@ fn judge(
         (input, expected.ending),
         (Input::Command(_), Ending::Exit(_))
     );
-    let matched = if is_exact || (mode.updates && expected.output.is_empty()) {
+    let matched = if is_exact {
         let alignment = compare::align(&expected.output, &printed);
         alignment
             .matches()

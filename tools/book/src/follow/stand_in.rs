@@ -27,6 +27,8 @@ unset HISTFILE PROMPT_COMMAND CDPATH RUST_LOG CARGO_TERM_QUIET CARGO_TERM_VERBOS
 unset "${!CARGO_PKG_@}" "${!CARGO_MANIFEST_@}" "${!CARGO_BIN_@}" "${!CARGO_CRATE_@}" "${!ETCDCTL_@}"
 export TERM=dumb NO_COLOR=1 LC_ALL=C RUST_BACKTRACE=0 RUST_TEST_THREADS=1
 export CARGO_TERM_COLOR=never CARGO_TERM_PROGRESS_WHEN=never CARGO_PROFILE_DEV_DEBUG=false
+# Each step changes a few lines, so this pays off even in CI, and with --release.
+export CARGO_INCREMENTAL=1
 export no_proxy="127.0.0.1,localhost,$no_proxy"
 pgrep() { command pgrep -s "$(< "$sessions")" "$@"; }
 pkill() {

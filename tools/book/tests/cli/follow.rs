@@ -201,7 +201,8 @@ fn wrong_output_fails_and_an_update_corrects_it() {
 /// Two terminals print what the file `leader` says.
 const ELECTION: &str = "```console,terminal=1,running\n\
     $ echo up; printf 'leader: '; cat $NOTES/leader -\nleader: [..]\n```\n\
-    ```console,terminal=2\n$ echo ask $(cat $NOTES/leader) now\nask [..] now\n```\n";
+    ```console,terminal=2\n$ echo ask $(cat $NOTES/leader) now\nask [..] now\n```\n\
+    ```console,terminal=3,running\n$ echo not shown; cat\n```\n";
 const UPDATE: [&str; 3] = ["--page", "02-", "--update"];
 
 #[test]
@@ -220,6 +221,7 @@ fn all_holes_of_a_page_are_filled_from_one_run_and_only_when_necessary() {
         first.contains("\nleader: «one»\n") && first.contains("\nask «one» now\n"),
         "{first}"
     );
+    assert!(first.contains("; cat\n```"), "{first}");
     assert_eq!(record("two\n"), first);
 
     for (old, new) in [("» now", "» later"), ("ask «one»", "ask «invented»")] {
