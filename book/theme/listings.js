@@ -1,76 +1,95 @@
-// Highlights a diff in the language of its file, and makes the copy buttons copy only what the
-// reader types.
+// Highlights a diff in the language of its file, and adds buttons that copy what the reader types.
+// tools/book/src/publish/listings has marked the lines.
 (() => {
     "use strict";
 
-    const KINDS = { "+": "added", "-": "deleted" };
-    const GAP = "[…]";
-    const HEADING = "@@ ";
-    /** The pixels that a line needs besides its code: for its sign, and a button that says "Copied". */
-    const BUTTON_ROOM = 80;
-
-    const span = (className, ...content) => {
-        const element = document.createElement("span");
-        element.className = className;
-        element.append(...content);
-        return element;
+    const copyButton = (title, text) => {
+        const button = document.createElement("button");
+        button.className = "copy-lines";
+        button.title = title;
+        button.setAttribute("aria-label", title);
+        button.dataset.clipboardText = text;
+        return button;
     };
 
-    const markLine = (line, language) => {
-        if (line.trim() === GAP) {
-            return span("gap", `${line}\n`);
+    // Line by line, because a diff may show only one end of a string.
+    const highlightDiff = (code, caption) => {
+        const language = { rs: "rust", toml: "ini" }[caption?.textContent.match(/\.(rs|toml)\b/)?.[1]];
+        for (const sign of language ? code.querySelectorAll(".sign") : []) {
+            const line = sign.parentElement;
+            const { className } = line;
+            sign.remove();
+            line.className = `language-${language}`;
+            window.hljs.highlightBlock(line);
+            line.className = className;
+            line.prepend(sign);
         }
-        if (line.startsWith(HEADING)) {
-            return span("place", `${line}\n`);
-        }
-        const code = span("");
-        code.innerHTML = `${window.hljs.highlight(language, line.slice(1), true).value}\n`;
-        return span(KINDS[line[0]] ?? "", span("sign", line[0] ?? " "), code);
     };
-
-    // The text that the copy button of a block copies.
-    const copied = new Map();
-    const copyOnly = (code, title, lines) => {
-        const button = code.parentElement.querySelector(".clip-button");
-        if (lines.length === 0) {
-            button?.remove();
-            return;
-        }
-        copied.set(code.parentElement, lines.join("\n"));
-        button?.setAttribute("title", title);
-        button?.setAttribute("aria-label", title);
-    };
-    const linesOf = (code) => code.textContent.trimEnd().split("\n");
 
     // Only adjacent lines can be pasted together, so each run of added lines has its own button.
-    const addCopyButtons = (code, lines) => {
-        let button = null;
-        lines.forEach((line, index) => {
-            if (!line.startsWith("+")) {
-                button = null;
-                return;
+    const addDiffButtons = (code) => {
+        let text = "";
+        for (const line of code.querySelectorAll(".added")) {
+            text += `${line.textContent.slice(1).replace(/\n$/, "")}\n`;
+            if (!line.nextElementSibling?.matches(".added")) {
+                // Before the line break, the button shares the row if there is room for it.
+                const last = line.lastChild;
+                const lineBreak = last.data?.endsWith("\n") ? last.splitText(last.length - 1) : null;
+                line.insertBefore(copyButton("Copy these added lines", text), lineBreak);
+                text = "";
             }
-            if (button === null) {
-                button = document.createElement("button");
-                button.className = "copy-lines";
-                button.title = "Copy these added lines";
-                button.setAttribute("aria-label", button.title);
-                button.dataset.clipboardText = "";
-                code.children[index].prepend(button);
-            }
-            button.dataset.clipboardText += `${line.slice(1)}\n`;
-        });
+        }
     };
 
-    // A button that does not fit beside its line gets a row of its own. That resizes the diff,
-    // which an observer may not do before the next frame.
-    const buttonLayout = new ResizeObserver((diffs) => requestAnimationFrame(() => {
-        const buttons = diffs.flatMap(({ target }) => [...target.querySelectorAll(".copy-lines")]);
-        const fits = buttons.map(({ parentElement: line }) => (
-            line.lastElementChild.offsetWidth + BUTTON_ROOM <= line.parentElement.clientWidth
-        ));
-        buttons.forEach((button, index) => button.classList.toggle("own-row", !fits[index]));
-    }));
+    const wrappingLine = (text) => {
+        const line = document.createElement("span");
+        line.style.setProperty("--indent", text.match(/^ */)[0].length);
+        const parts = text.split(/(?=\.[a-z]|::)/);
+        line.append(...parts.flatMap((part) => [document.createElement("wbr"), part]).slice(1));
+        return line;
+    };
+
+    const commandsOf = (code) => {
+        // In other blocks, a line that begins with `>` is output.
+        const prompt = code.closest("figure.listing") ? /^[$>] / : /^\$ /;
+        const typed = [];
+        for (const line of code.textContent.split("\n")) {
+            if (typed.at(-1)?.endsWith("\\")) {
+                typed.push(line);
+            } else if (prompt.test(line)) {
+                typed.push(line.slice(2));
+            }
+        }
+        return typed.join("\n");
+    };
+
+    for (const code of document.querySelectorAll("main pre > code")) {
+        // mdBook's own button lies on top of the code.
+        code.parentElement.querySelector(".buttons")?.remove();
+        const caption = code.closest("figure.listing")?.querySelector("figcaption");
+        if (code.matches(".changes")) {
+            highlightDiff(code, caption);
+            addDiffButtons(code);
+            continue;
+        }
+        const [title, text] = code.matches(".language-console")
+            ? ["Copy the commands", commandsOf(code)]
+            : ["Copy to clipboard", code.textContent];
+        if (text !== "") {
+            (caption ?? code).prepend(copyButton(title, text));
+        }
+    }
+
+    // The files of a whole program arrive unmarked, because few readers open them.
+    for (const file of document.querySelectorAll("details.program")) {
+        file.addEventListener("toggle", () => {
+            const code = file.querySelector("pre > code");
+            const button = code.querySelector("button");
+            code.replaceChildren(...code.textContent.split(/^/m).map(wrappingLine));
+            window.hljs.highlightBlock(code);
+            code.prepend(button ?? "");
+        }, { once: true });
+    }
 
     // Unlike `navigator.clipboard`, mdBook's library also works on a class's plain HTTP server.
     new window.ClipboardJS(".copy-lines").on("success", (event) => {
@@ -79,33 +98,4 @@
         document.querySelector(".copy-lines.copied")?.classList.remove("copied");
         event.trigger.classList.add("copied");
     });
-
-    for (const code of document.querySelectorAll("figure.listing code.language-diff")) {
-        const lines = linesOf(code);
-        code.parentElement.querySelector(".clip-button")?.remove();
-        const caption = code.closest("figure").querySelector("figcaption").textContent;
-        const language = { rs: "rust", toml: "ini" }[caption.match(/\.(rs|toml)\b/)?.[1]];
-        code.replaceChildren(...lines.map((line) => markLine(line, language ?? "plaintext")));
-        code.classList.add("marked");
-        addCopyButtons(code, lines);
-        buttonLayout.observe(code);
-    }
-
-    for (const code of document.querySelectorAll("main code.language-console")) {
-        // In other blocks, a line that begins with `>` is output.
-        const prompt = code.closest("figure.listing") ? /^[$>] / : /^\$ /;
-        const typed = [];
-        for (const line of linesOf(code)) {
-            if (typed.at(-1)?.endsWith("\\")) {
-                typed.push(line);
-            } else if (prompt.test(line)) {
-                typed.push(line.slice(2));
-            }
-        }
-        copyOnly(code, "Copy the commands", typed);
-    }
-
-    // mdBook's copy button gets its text from this global function.
-    const wholeText = window.playground_text;
-    window.playground_text = (block, hidden) => copied.get(block) ?? wholeText(block, hidden);
 })();

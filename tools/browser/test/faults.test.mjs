@@ -6,6 +6,7 @@ import { after, before, test } from 'node:test';
 import { pagesOf, withDiagram } from '../book.mjs';
 import * as beside from '../checks/beside.mjs';
 import * as keyboard from '../checks/keyboard.mjs';
+import * as listings from '../checks/listings.mjs';
 import * as pages from '../checks/page.mjs';
 import * as plain from '../checks/plain.mjs';
 import * as search from '../checks/search.mjs';
@@ -148,6 +149,18 @@ test('reports a missing page and a visible control in the print version', async 
     assertNamed(faults, 'print.html', 'the page "Glossary" is missing');
     assertNamed(faults, 'print.html', '#mdbook-menu-bar is visible in print');
     assert.equal(faults.length, 2, faults.join('\n'));
+});
+
+test('reports listings that are too wide, covered, or copied wrongly', async () => {
+    const planted = atEnd('<style>pre span { white-space: pre; user-select: text !important }'
+        + ' .copy-lines { position: absolute; left: 5em }</style>'
+        + '<script>document.querySelector("code ins").remove()</script>');
+    const faults = await site.faultsWith(listings.PAGE, planted, (found) => (
+        listings.check(browser, site.address, found)
+    ));
+    for (const words of ['scrolls sideways', 'covered', 'not selected', 'not copied', 'lost its marks']) {
+        assertNamed(faults, words);
+    }
 });
 
 test('reports an invalid EPUB', async () => {

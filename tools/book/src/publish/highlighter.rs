@@ -5,9 +5,8 @@
 /// The grammars to keep, by their names in highlight.js. `shell` highlights `console` blocks,
 /// `bash` highlights `sh`, and `ini` highlights `toml`. Listings in other languages are shown
 /// without colours.
-const LANGUAGES: [&str; 10] = [
+const LANGUAGES: [&str; 9] = [
     "bash",
-    "diff",
     "go",
     "ini",
     "json",

@@ -1,6 +1,6 @@
 //! Prepares mdBook's pages for publishing. Adds descriptions for search engines and previews,
-//! corrected roles for screen readers, each page's place in the book, tables that fit a phone, a
-//! sitemap, and the book as an EPUB file.
+//! corrected roles for screen readers, each page's place in the book, tables and listings that fit
+//! a phone, a sitemap, and the book as an EPUB file.
 //!
 //! mdBook has no hook for most of this, so this module changes the pages after mdBook has written
 //! them. This avoids keeping a copy of mdBook's templates. `page::changes` lists the pieces of HTML
@@ -10,6 +10,7 @@ mod address;
 mod description;
 mod epub;
 mod highlighter;
+mod listings;
 mod page;
 mod place;
 mod sitemap;
@@ -29,6 +30,7 @@ use crate::summary;
 use crate::workspace::BOOK_TOML;
 
 pub(crate) use address::Address;
+pub(crate) use listings::GUILLEMETS;
 use page::{Kind, PageContext};
 
 /// The image shown in link previews, relative to the site. `NAME.png` beside a page replaces it.

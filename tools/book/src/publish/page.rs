@@ -7,7 +7,7 @@ use std::sync::LazyLock;
 
 use regex::{Captures, NoExpand, Regex};
 
-use super::{Address, PREVIEW, description, place, tables, xml};
+use super::{Address, PREVIEW, description, listings, place, tables, xml};
 use crate::finding::Problem;
 use crate::summary::Entry;
 
@@ -75,7 +75,7 @@ pub(super) fn amend(
         // page must include the page's file name.
         page = page.replace("href=\"#", "href=\"404.html#");
     }
-    (page, problems)
+    (listings::mark(&page), problems)
 }
 
 /// Finds the command-line options in inline code, and wraps each in a `<span>` that the stylesheet

@@ -9,6 +9,8 @@ use html5ever::tokenizer::{
 };
 use regex::{Captures, Regex};
 
+use crate::publish::GUILLEMETS;
+
 /// What readers look up in a listing.
 static NOTABLE: LazyLock<Regex> = LazyLock::new(|| {
     let patterns = [
@@ -153,7 +155,7 @@ impl Reader {
         match self.role() {
             Role::Title => self.open.title += text,
             Role::Body => self.open.body += text,
-            Role::Listing => self.open.listings += text,
+            Role::Listing => self.open.listings += &text.replace(GUILLEMETS, ""),
             Role::Omitted => {}
         }
     }

@@ -2,7 +2,7 @@
 
 use crate::fixture::Book;
 
-fn course(page: &str) -> Book {
+pub(crate) fn course(page: &str) -> Book {
     let book = Book::with_page(page);
     book.write("book/theme/languages.js", "");
     book.write(
@@ -32,7 +32,7 @@ fn commands_names_and_types_are_translated() {
         "name=\"description\" content=\"Vote.\"",
         "<span data-language=\"python\"><code>voted_for</code>",
         "<span data-language=\"go\"><code>votedFor</code>",
-        ">raft-grader check raft.1 --run \"go run .\"\n<",
+        ">raft-grader check raft.1 <span class=\"option\">--run</span> \"go run .\"\n<",
         ">@dataclass\nclass Vote:\n\n    term: int<",
         ">type Vote struct {\n\tTerm int\n}",
     ] {

@@ -20,7 +20,7 @@ fn archive(book: &Book) -> ZipArchive<File> {
     ZipArchive::new(file).expect("an archive")
 }
 
-fn file(book: &Book, name: &str) -> String {
+pub(crate) fn file(book: &Book, name: &str) -> String {
     let mut text = String::new();
     let mut archive = archive(book);
     let mut file = archive.by_name(name).expect(name);
@@ -53,7 +53,7 @@ fn an_option_in_a_text_is_kept_on_one_line() {
         "<code>run <span class=\"option\">--data-dir</span> data/one</code>",
         "<code><span class=\"option\">-q</span></code>",
         "<code>first - 1</code>",
-        "run --join 1\n</code>",
+        "run <span class=\"option\">--join</span> 1\n</code>",
     ] {
         assert!(html.contains(code), "{code} is missing in\n{html}");
     }

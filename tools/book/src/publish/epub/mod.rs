@@ -9,7 +9,6 @@
 //! - `OEBPS/package.opf` and `OEBPS/nav.xhtml`: the list of files and the table of contents,
 //! - `OEBPS/style.css`, and a file for each page and each image.
 
-mod diff;
 mod package;
 mod style;
 mod svg;
@@ -25,7 +24,7 @@ use anyhow::{Context, Result};
 use zip::write::SimpleFileOptions;
 use zip::{CompressionMethod, ZipWriter};
 
-use super::{Book, description};
+use super::{Book, description, listings};
 use crate::finding::{Finding, Problem};
 use package::Item;
 use style::Style;
@@ -54,7 +53,7 @@ pub(super) fn write(book: &Book<'_>) -> Result<Vec<Finding>> {
             address: book.address,
         };
         let mut found = |problem: Problem| findings.push(problem.at(&page.markdown, None));
-        match xhtml::from_html(&diff::mark(main), &page_context) {
+        match xhtml::from_html(&listings::mark(main), &page_context) {
             Ok(body) => {
                 for image in body.images.difference(&images) {
                     // The link check reports missing images.
