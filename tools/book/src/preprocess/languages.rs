@@ -11,7 +11,7 @@ use std::fs;
 use std::sync::LazyLock;
 
 use pulldown_cmark::Event;
-use regex::Regex;
+use regex::{Captures, Regex};
 
 use super::Edit;
 use super::listing::escape;
@@ -69,12 +69,25 @@ pub(super) fn only_for(language: &str, block: &str) -> String {
     format!("<div data-language=\"{language}\">\n\n{block}\n\n</div>\n")
 }
 
-/// Shows the command that recorded a diagram only for Rust, because it needs the repository.
-pub(super) fn mark_commands(diagram: &str) -> String {
+/// Translates the command in a diagram's caption.
+pub(super) fn translate_caption(diagram: &str) -> String {
     static COMMAND: LazyLock<Regex> =
-        LazyLock::new(|| pattern(r" To reproduce this run: .*?</code>|# command: .*\n"));
-    let marked = COMMAND.replace_all(diagram, r#"<span data-language="rust">$0</span>"#);
-    marked.into_owned()
+        LazyLock::new(|| pattern("<code>(cargo exercise [^<]*)</code>"));
+    let translate = |found: &Captures<'_>| {
+        let versions = LANGUAGES.map(|it| (it.name, it.translate(&found[1], &Names::new())));
+        inline_versions(&found[0], &versions)
+    };
+    COMMAND.replace_all(diagram, translate).into_owned()
+}
+
+/// Returns inline code for each language. `rust` is already marked up as code.
+fn inline_versions(rust: &str, versions: &[(&str, String)]) -> String {
+    let span = |name: &str, html: &str| format!("<span data-language=\"{name}\">{html}</span>");
+    let mut text = span("rust", rust);
+    for (name, code) in versions {
+        text += &span(name, &format!("<code>{}</code>", escape(code)));
+    }
+    text
 }
 
 /// Returns the edits that translate a page's inline code, and its `sh` and `console` blocks.
@@ -93,12 +106,7 @@ pub(super) fn translations(text: &str, workspace: &Workspace) -> Result<Vec<Edit
         if let Event::Code(code) = event
             && let Some(versions) = translate(&code)
         {
-            let span = |name, html: &str| format!("<span data-language=\"{name}\">{html}</span>");
-            let mut text = span("rust", &text[range.clone()]);
-            for (name, code) in versions {
-                let code = escape(&code);
-                text += &span(name, &format!("<code>{code}</code>"));
-            }
+            let text = inline_versions(&text[range.clone()], &versions);
             edits.push(Edit { range, text });
         }
     }
@@ -141,10 +149,8 @@ pub(super) fn types(argument: &str, workspace: &Workspace) -> Result<String, Pro
 
 impl Language {
     fn translate(&self, code: &str, names: &Names) -> String {
-        static CHECK: LazyLock<Regex> = LazyLock::new(|| {
-            let tool = "cargo (?:exercise|run -p exercise-tool --)";
-            pattern(&format!(r"{tool} ((?:check|watch) .*?)(?: --file \S+)?$"))
-        });
+        static CHECK: LazyLock<Regex> =
+            LazyLock::new(|| pattern(r"cargo exercise ((?:check|watch) .*?)(?: --file \S+)?$"));
         let check = format!("raft-grader $1 --run \"{}\"", self.run);
         let translate_line = |line| match names.get(line).and_then(|it| it.get(self.name)) {
             Some(translation) => translation.clone(),

@@ -6,8 +6,8 @@
 //! [`table`] for measurements, [`sequence`] for traces, [`playground`] for live clusters, [`lab`]
 //! for labs, and [`teaching`] for the tables for teachers. [`step`] is for the blocks that the
 //! reader acts on, and [`program`] shows the reader's whole crate. [`languages`] adds Python and Go
-//! to the course. To add a directive, add a module with a function that returns the replacement,
-//! and an arm in [`Page::expand_directive`].
+//! to the course, and [`typed`] shortens its commands. To add a directive, add a module with a
+//! function that returns the replacement, and an arm in [`Page::expand_directive`].
 
 mod anchor;
 mod curves;
@@ -22,6 +22,7 @@ mod step;
 mod storage_case;
 mod table;
 mod teaching;
+mod typed;
 
 use std::cell::RefCell;
 use std::collections::BTreeSet;
@@ -82,7 +83,7 @@ impl Preprocessor for Directives {
             {
                 let mut page = Page {
                     path: source.join(path),
-                    text: &chapter.content,
+                    text: &typed::page(&chapter.content),
                     workspace: &self.workspace,
                     playground: self.playground.as_ref().as_ref(),
                     seen: &mut seen,
@@ -193,7 +194,7 @@ impl Page<'_> {
             "diagram" => {
                 let mut figure = sequence::expand(argument, self.folder(), self.workspace);
                 if self.language_switch().is_some() {
-                    figure = figure.map(|it| languages::mark_commands(&it));
+                    figure = figure.map(|it| languages::translate_caption(&it));
                 }
                 figure.map(|figure| Some(figure + &self.comparison(argument)))
             }

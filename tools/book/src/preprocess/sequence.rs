@@ -10,7 +10,7 @@ use std::path::Path;
 
 use diagram::{KeepAlive, Look, Place, Trace, svg};
 
-use super::listing;
+use super::{listing, typed};
 use crate::finding::Problem;
 use crate::workspace::Workspace;
 
@@ -57,18 +57,24 @@ pub(super) fn draw(text: &str, shown: &str) -> Result<String, Problem> {
 /// Returns a single HTML block. It contains no empty line, because that would end the block.
 fn figure(trace: &Trace, text: &str, picture: &str) -> String {
     let title = listing::escape(&trace.title());
-    let again = trace
-        .heading("command")
-        .map_or_else(String::new, |command| {
-            let command = listing::escape(command);
-            format!(" To reproduce this run: <code>{command}</code>")
-        });
+    let mut text = text.to_owned();
+    let mut again = String::new();
+    if let Some(command) = trace.heading("command") {
+        let (purpose, shown) = match typed::scenario(command) {
+            Some(scenario) => {
+                text = text.replace(&format!("# command: {command}\n"), "");
+                ("run this scenario with your engine", scenario)
+            }
+            None => ("reproduce this run", command.to_owned()),
+        };
+        again = format!(" To {purpose}: <code>{}</code>", listing::escape(&shown));
+    }
     let stop = if title.ends_with(['.', '?', '!']) {
         ""
     } else {
         "."
     };
-    let text = listing::escape(text);
+    let text = listing::escape(&text);
     let html = format!(
         "<figure class=\"stepper\">\n\
          <div class=\"stepper-sheet\">\n{picture}</div>\n\
