@@ -18,6 +18,7 @@ mod place;
 mod playground;
 mod plots;
 mod predictions;
+mod presentation;
 mod publish;
 mod search;
 mod server;
