@@ -13,7 +13,7 @@ use crate::assert_says;
 
 const FILE: &str = "exercises/raft/src/raft.rs";
 
-/// The copy. All tests use one folder, one at a time, so that the grader is compiled only once.
+/// The copy. All tests use one folder, one at a time, so that they share its builds.
 struct Course {
     root: PathBuf,
     environment: Vec<(&'static str, String)>,
@@ -21,7 +21,24 @@ struct Course {
 }
 
 impl Course {
+    /// A copy that uses the repository's build of the grader, if a shell script can stand for cargo.
     fn new() -> Self {
+        let mut course = Course::with_own_grader();
+        if cfg!(unix) {
+            let script = concat!(
+                env!("CARGO_MANIFEST_DIR"),
+                "/tests/commands/cargo-in-repository"
+            );
+            course.environment = vec![
+                ("CARGO", script.into()),
+                ("REAL_CARGO", env!("CARGO").into()),
+            ];
+        }
+        course
+    }
+
+    /// A copy that compiles its own sources of the grader.
+    fn with_own_grader() -> Self {
         static TURN: Mutex<()> = Mutex::new(());
         let turn = TURN.lock().unwrap_or_else(PoisonError::into_inner);
         let real = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
@@ -64,8 +81,11 @@ impl Course {
         // It exists only after an earlier test.
         let _ = fs::remove_dir_all(root.join("exercises/.progress"));
         Course {
+            environment: vec![(
+                "CARGO_TARGET_DIR",
+                root.join("target").display().to_string(),
+            )],
             root,
-            environment: Vec::new(),
             _turn: turn,
         }
     }
@@ -91,11 +111,7 @@ impl Course {
             .args(words.split_whitespace())
             .current_dir(&self.root)
             .stdin(Stdio::null());
-        let output = command
-            .env("CARGO_TARGET_DIR", self.root.join("target"))
-            .envs(self.environment.clone())
-            .output()
-            .unwrap();
+        let output = command.envs(self.environment.clone()).output().unwrap();
         let said = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
         assert_eq!(output.status.code(), Some(code), "{words}:\n{said}");
         assert_says(&said, pieces);
@@ -242,7 +258,14 @@ fn engines_in_rust_and_python_share_one_table() {
 
 #[test]
 fn an_engine_compiles_with_the_new_layout_of_cargo_and_separate_metadata() {
-    let mut course = Course::new();
+    let mut course = Course::with_own_grader();
+    // Optimising the grader does not pay off for one scenario.
+    course.write(
+        "Cargo.toml",
+        &course
+            .read("Cargo.toml")
+            .replace("opt-level = 1", "opt-level = 0"),
+    );
     course.environment = vec![
         ("RUSTC_BOOTSTRAP", "1".into()),
         ("CARGO_UNSTABLE_BUILD_DIR_NEW_LAYOUT", "true".into()),
@@ -254,7 +277,7 @@ fn an_engine_compiles_with_the_new_layout_of_cargo_and_separate_metadata() {
 
 #[test]
 fn a_grader_that_cannot_be_used_is_not_blamed_on_the_engine() {
-    let course = Course::new();
+    let course = Course::with_own_grader();
     course.write("class/one/raft.rs", &course.solution(1));
     // Cargo fails for the first, and only the engine's compiler for the second.
     for library in ["broken", ""] {
