@@ -10,7 +10,7 @@ use std::fs::{self, File};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use catalogue::Task;
+use catalogue::{FOLDER, Task};
 use toml::{Table, Value};
 use toolkit::copy::{Files, gather, lock, read_bytes, workspace, write};
 
@@ -20,11 +20,18 @@ use crate::process::Patience;
 
 /// The name of cargo's target folder, which is next to the copy's folder.
 const TARGET: &str = "target";
+/// Where a copy that shares the repository's target folder keeps the exercises. Cargo identifies a
+/// member by its path within the workspace, so at the same path it would replace the student's build.
+const SHARED_PREFIX: &str = "verified";
 
 #[derive(Debug)]
 pub(crate) struct Bench {
     root: PathBuf,
     folder: PathBuf,
+    /// Cargo's target folder.
+    target: PathBuf,
+    /// The folder within the copy that contains `exercises`.
+    prefix: &'static Path,
     /// The files of the copy, before answers replace the student's files.
     files: Files,
     /// Locks the folder. The system releases the lock when this program ends, even after a crash.
@@ -51,10 +58,25 @@ impl Bench {
         }
         Ok(Bench {
             root: root.to_owned(),
+            target: folder.join(TARGET),
+            prefix: Path::new(""),
             folder,
             files,
             _lock: lock,
         })
+    }
+
+    /// Like [`Bench::open`], but reuses the libraries in the repository's target folder. Compiling
+    /// then waits for any other cargo, so this is not for answers that have a time limit.
+    pub(crate) fn open_shared(root: &Path, tasks: &[&Task]) -> Result<Self, Failure> {
+        let mut bench = Bench::open(root, tasks)?;
+        let workspace = manifest(root, &[&format!("{SHARED_PREFIX}/exercises/*")])?;
+        bench
+            .files
+            .insert("Cargo.toml".into(), workspace.to_string().into());
+        bench.prefix = Path::new(SHARED_PREFIX);
+        bench.target = target_folder(root);
+        Ok(bench)
     }
 
     /// Appends text to a task's test file in the copy.
@@ -68,10 +90,10 @@ impl Bench {
     pub(crate) fn compile(&self, answers: &[(&Task, String)]) -> Result<Compiled, Failure> {
         self.fill_in(answers)?;
         let tasks: Vec<_> = answers.iter().map(|(task, _)| *task).collect();
-        let (copy, target) = (self.copy(), self.folder.join(TARGET));
+        let copy = self.copy();
         let place = Place {
             selects_all_packages: true,
-            ..self.place(&copy, &target)
+            ..self.place(&copy)
         };
         compile::compile(place, &tasks)
     }
@@ -86,12 +108,12 @@ impl Bench {
         limit: Option<Duration>,
     ) -> Result<Compiled, Failure> {
         self.fill_in(answers)?;
-        let (copy, target) = (self.copy(), self.folder.join(TARGET));
+        let copy = self.copy();
         let patience = Patience {
             limit,
             remark: None,
         };
-        compile::attempt(self.place(&copy, &target), wanted, Reader::Later, patience)
+        compile::attempt(self.place(&copy), wanted, Reader::Later, patience)
     }
 
     /// An empty working directory for the programs under test.
@@ -104,26 +126,36 @@ impl Bench {
         for (task, answer) in answers {
             files.insert(task.file(), answer.clone().into_bytes());
         }
-        write(&self.copy(), &files)
+        let placed = files.into_iter().map(|(name, content)| {
+            if name.starts_with(FOLDER) {
+                (self.prefix.join(name), content)
+            } else {
+                (name, content)
+            }
+        });
+        write(&self.copy(), &placed.collect())
     }
 
     fn copy(&self) -> PathBuf {
         self.folder.join("copy")
     }
 
-    fn place<'a>(&'a self, copy: &'a Path, target: &'a Path) -> Place<'a> {
+    fn place<'a>(&'a self, copy: &'a Path) -> Place<'a> {
         Place {
             root: &self.root,
-            copy: Some((copy, target)),
+            copy: Some((copy, &self.target)),
             selects_all_packages: false,
         }
     }
 }
 
+fn target_folder(root: &Path) -> PathBuf {
+    root.join(env::var_os("CARGO_TARGET_DIR").unwrap_or_else(|| "target".into()))
+}
+
 /// Creates and locks the folder `name` in cargo's target folder.
 pub(crate) fn lock_folder(root: &Path, name: &str) -> Result<(PathBuf, File), Failure> {
-    let target = env::var_os("CARGO_TARGET_DIR").map(|target| root.join(target));
-    let folder = target.unwrap_or_else(|| root.join("target")).join(name);
+    let folder = target_folder(root).join(name);
     fs::create_dir_all(&folder).map_err(|error| Failure::file("make", &folder, &error))?;
     let lock = lock(&folder, "cargo exercise")?;
     Ok((folder, lock))

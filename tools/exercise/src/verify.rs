@@ -162,7 +162,7 @@ pub(crate) fn verify(
     let wrong = choose(sample::WRONG_ANSWERS, wrong);
     let cheats = choose(sample::CHEATS, cheats);
 
-    let bench = Bench::open(&workspace.root, tasks)?;
+    let bench = Bench::open_shared(&workspace.root, tasks)?;
     let mut prove = |title: &str, answers: &[(&Task, Answer<'_>)]| {
         prove(title, workspace, &bench, answers, &mut findings)
     };

@@ -4,7 +4,7 @@ use std::fs;
 use std::process::Command;
 
 use crate::assert_says;
-use crate::tiny::{RIGHT, Tiny, WRONG};
+use crate::tiny::{FILE, RIGHT, Tiny, WRONG};
 
 const TASK_FOLDER: &str = "exercises/01-tiny/tasks/double";
 
@@ -268,4 +268,15 @@ fn contradictions_in_a_task_are_reported() {
             "quadruple.rs differs from exercises/01-tiny/tasks/quadruple/starter.rs",
         ],
     );
+}
+
+#[test]
+fn verifying_does_not_replace_the_build_of_a_student_s_answer() {
+    let tiny = Tiny::new();
+    tiny.write(FILE, RIGHT);
+    assert_eq!(tiny.run("check 01.1").0, 0);
+    // The last answer that this compiles is a wrong one.
+    assert_says(&tiny.run("verify 01.1").1, &["wrong answers, round 1"]);
+    let (code, said) = tiny.run("check 01.1");
+    assert_eq!(code, 0, "{said}");
 }
