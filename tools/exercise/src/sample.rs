@@ -179,7 +179,9 @@ fn affects(root: &Path, file: &Path, task: &Task) -> bool {
         return true;
     }
     if task.is_stage() {
-        let is_grader = inner.starts_with("grader") && !inner.starts_with("grader/mistakes");
+        let is_grader = inner.starts_with("grader")
+            && !inner.starts_with("grader/mistakes")
+            && !inner.starts_with("grader/tests");
         return is_grader || inner.starts_with("api") || file == task.mistakes();
     }
     // A file that belongs to no task, such as `Cargo.toml`, is shared by the chapter's tasks.
@@ -297,6 +299,7 @@ mod tests {
             ("raft/stages/2/solution.rs", "raft.2 raft.3"),
             ("raft/grader/mistakes/4.toml", "raft.4"),
             ("raft/grader/src/cli.rs", stages),
+            ("raft/grader/tests/grading/main.rs", ""),
             ("raft/api/src/lib.rs", stages),
             ("raft/src/server.rs", ""),
         ] {
