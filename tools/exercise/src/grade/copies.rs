@@ -29,10 +29,16 @@ pub(super) fn essence(name: &str, text: &str) -> String {
         "ex" | "exs" | "rb" | "sh" => &[("#", "\n")],
         _ => &[("/*", "*/"), ("//", "\n")],
     };
+    // Comparing every pattern at every letter is slow, because this tool is not optimised.
+    let mut may_start = [false; 256];
+    for (start, _) in ignored {
+        may_start[usize::from(start.as_bytes()[0])] = true;
+    }
     let (mut kept, mut rest) = (String::new(), text);
     let (mut quote, mut is_escaped) = (None, false);
     while let Some(letter) = rest.chars().next() {
         if quote.is_none()
+            && may_start[usize::from(rest.as_bytes()[0])]
             && let Some((start, end)) = ignored.iter().find(|it| rest.starts_with(it.0))
         {
             match rest[start.len()..].split_once(end) {
@@ -45,11 +51,13 @@ pub(super) fn essence(name: &str, text: &str) -> String {
         quote = match quote {
             // An apostrophe need not begin a string, so none lasts beyond its line.
             Some(open) if letter == '\n' || letter == open && !is_escaped => None,
-            None if "\"'`".contains(letter) => Some(letter),
+            None if matches!(letter, '"' | '\'' | '`') => Some(letter),
             same => same,
         };
         is_escaped = letter == '\\' && !is_escaped;
-        kept.extend((!letter.is_whitespace()).then_some(letter));
+        if !letter.is_whitespace() {
+            kept.push(letter);
+        }
         rest = &rest[letter.len_utf8()..];
     }
     kept
@@ -89,8 +97,9 @@ pub(super) fn borrowed(answer: &Answer<'_>, known: &Known<'_>) -> Vec<u32> {
     };
     // Rust is read as C, because its lexer rejects a line with an open bracket.
     let code = |text: &str| essence(language.map_or("", |it| it.file), text);
+    let has_most = comparison(text, &ours(6), code);
     (1..=6)
-        .filter(|it| has_most(text, [&ours(it - 1), &ours(*it), &ours(6)], code))
+        .filter(|it| has_most(&ours(it - 1), &ours(*it)))
         .collect()
 }
 
@@ -98,13 +107,25 @@ pub(super) fn borrowed(answer: &Answer<'_>, known: &Known<'_>) -> Vec<u32> {
 /// `last` still has, by their length. Honest work that follows the page can reach half. Only the
 /// `part` of each text is compared.
 fn has_most(text: &str, [before, after, last]: [&str; 3], part: impl Fn(&str) -> String) -> bool {
-    let (text, before, whole) = (part(text), part(before), part(last));
-    let added = after
-        .lines()
-        .map(part)
-        .filter(|it| whole.contains(it) && !before.contains(it));
-    let (found, absent): (String, String) = added.partition(|it| text.contains(it));
-    found.len() > 3 * absent.len()
+    comparison(text, last, part)(before, after)
+}
+
+/// [`has_most`] for several pairs of `before` and `after`, which reads the other two texts only once.
+fn comparison<F: Fn(&str) -> String>(
+    text: &str,
+    last: &str,
+    part: F,
+) -> impl Fn(&str, &str) -> bool + use<F> {
+    let (text, whole) = (part(text), part(last));
+    move |before, after| {
+        let before = part(before);
+        let added = after
+            .lines()
+            .map(&part)
+            .filter(|it| !before.contains(it) && whole.contains(it));
+        let (found, absent): (String, String) = added.partition(|it| text.contains(it));
+        found.len() > 3 * absent.len()
+    }
 }
 
 /// Whether an answer in Rust adds so much to its starter that the same code means a copy. All

@@ -204,7 +204,15 @@ pub(super) fn words(name: &str) -> BTreeSet<String> {
     let words = name.split(|it: char| it.is_whitespace() || it == ',');
     words
         .filter(|it| !it.is_empty())
-        .map(|it| it.to_lowercase().nfc().collect())
+        .map(str::to_lowercase)
+        // Normalising is slow, and changes nothing in ASCII.
+        .map(|it| {
+            if it.is_ascii() {
+                it
+            } else {
+                it.nfc().collect()
+            }
+        })
         .collect()
 }
 
