@@ -5,7 +5,7 @@
 //! which node the client asks next, when it stops, and what it can conclude at that point.
 //!
 //! `ask(id)` proposes the command to that node and waits for a while. It returns `None` if there
-//! was no answer in time, and otherwise one of the five outcomes in the page's table:
+//! was no answer in time, and otherwise one of the four outcomes in the page's table, or `Refused`:
 //!
 //! - `Outcome::Dropped { leader, .. }`, where `leader` is an `Option<NodeId>`. If the node knows
 //!   the leader, ask that one next.
