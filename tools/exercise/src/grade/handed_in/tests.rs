@@ -216,6 +216,20 @@ fn starters_and_solutions_are_recognized_after_an_editor_has_changed_the_file() 
 }
 
 #[test]
+fn the_readme_of_the_exercises_is_not_reported_but_a_student_s_own_is() {
+    let school = School::new(&[
+        ("anna/work/README.md", "# Exercises"),
+        ("anna/work/raft/Cargo.toml", ""),
+        ("anna/work/raft/stages/1/task.toml", ""),
+        ("ben/README.md", "My answers"),
+    ]);
+    assert_eq!(
+        school.told(),
+        ["anna:", "ben:", "not recognized as an answer: README.md"]
+    );
+}
+
+#[test]
 fn every_file_that_is_not_graded_is_named() {
     let school = School::new(&[
         ("anna/homework.zip", "PK"),

@@ -131,7 +131,10 @@ impl Search<'_, '_> {
     fn is_in(&self, scope: Scope, path: &Path, name: &str) -> bool {
         let is_rust = path.extension().is_some_and(|it| it == "rs");
         match scope {
-            Scope::All => true,
+            // The README of `exercises` is ours, whatever the student has called that folder.
+            Scope::All => {
+                name != "README.md" || !path.with_file_name("raft").join("stages").is_dir()
+            }
             // A student may have edited the starter in place of its copy.
             Scope::Engines if is_rust && name != "starter.rs" => false,
             Scope::Evident if name == engines::SCRIPT || names::archive(name).is_some() => true,
