@@ -89,5 +89,5 @@ export function jobs(folder, address, wanted, found, loaded, only = []) {
     }
     list.push(...tables.jobs(address, all, found));
     list.push(...live.jobs(folder, address, all, names, found));
-    return { list, names, diagrams };
+    return { list, ofPages: [...each, ...unscripted], names, diagrams };
 }

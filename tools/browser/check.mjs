@@ -4,6 +4,7 @@
 //     npm run check                       the book in target/book
 //     npm run check -- --page 08          only the pages with 08 in their names
 //     npm run check -- --only a.html      the whole site's checks, and this page (can be repeated)
+//     npm run check -- --shard 2/4        the pages, and the second of every four other checks
 //     npm run check -- --site FOLDER      the site in FOLDER
 //
 // Exits with 0 if there are no findings, 1 if there are any, and 2 if the checks cannot run.
@@ -27,6 +28,7 @@ function options() {
         options: {
             page: { type: 'string', default: '' },
             only: { type: 'string', multiple: true, default: [] },
+            shard: { type: 'string', default: '1/1' },
             site: { type: 'string', default: join(HERE, '../../target/book') },
         },
     });
@@ -34,7 +36,11 @@ function options() {
     if (!statSync(join(folder, '404.html'), { throwIfNoEntry: false })?.isFile()) {
         throw new Error(`there is no built book in ${folder}; run cargo book build first`);
     }
-    return { folder, wanted: values.page, only: values.only };
+    const [shard, shards] = /^(\d+)\/(\d+)$/.exec(values.shard)?.slice(1).map(Number) ?? [];
+    if (!(shard >= 1 && shard <= shards)) {
+        throw new Error(`--shard needs a fraction such as 2/4, not "${values.shard}"`);
+    }
+    return { folder, wanted: values.page, only: values.only, shard, shards };
 }
 
 /** Runs the jobs concurrently, with one worker per CPU. */
@@ -50,14 +56,14 @@ async function work(list, browser) {
 }
 
 async function main() {
-    const { folder, wanted, only } = options();
+    const { folder, wanted, only, shard, shards } = options();
     const browser = await launch();
     const server = await serve(folder);
     try {
         const findings = new Findings();
         let largest = { bytes: 0 };
         const started = performance.now();
-        const { list, names, diagrams } = jobs(
+        const { list, ofPages, names, diagrams } = jobs(
             folder,
             server.address,
             wanted,
@@ -72,7 +78,8 @@ async function main() {
         if (names.length === 0) {
             throw new Error(`no page has "${wanted}" in its name`);
         }
-        await work(list, browser);
+        const isDue = (job, index) => ofPages.includes(job) || index % shards === shard - 1;
+        await work(list.filter(isDue), browser);
         const seconds = Math.round((performance.now() - started) / 1000);
         findings.lines().forEach((line) => console.error(line));
         const kib = (bytes) => `${Math.ceil(bytes / 1024)} KiB`;
