@@ -93,7 +93,11 @@ fn blocks(html: &str) -> Vec<Block> {
                 section: section.clone(),
                 number,
                 instruction,
-                text: visible(&part["code"]),
+                // mdBook drops the last line break of a Rust listing.
+                text: visible(&part["code"])
+                    .lines()
+                    .flat_map(|it| [it, "\n"])
+                    .collect(),
             });
         }
     }
