@@ -29,7 +29,7 @@ function faultsOf(blocks, source) {
             return [];
         }
         const original = originals[index];
-        original.querySelectorAll('.sign, .deleted, .place, .gap').forEach((it) => it.remove());
+        original.querySelectorAll('.sign, .deleted, .place, .changes > .gap').forEach((it) => it.remove());
         const typed = code.matches('.changes') ? [...original.querySelectorAll('.added')] : [original];
         const buttons = [...(code.closest('figure') ?? code.parentElement).querySelectorAll('button')];
         const words = wordBoxes(code);
