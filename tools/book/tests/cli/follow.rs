@@ -209,6 +209,9 @@ const UPDATE: [&str; 3] = ["--page", "02-", "--update"];
 fn all_holes_of_a_page_are_filled_from_one_run_and_only_when_necessary() {
     let tutorial = Tutorial::with_terminals(ELECTION);
     let book = &tutorial.book;
+    for unlisted in ["book/src/other.md", "book/src/page.md"] {
+        fs::remove_file(book.path(unlisted)).unwrap();
+    }
     let record = |leader| {
         book.write("leader", leader);
         tutorial.follow(&UPDATE).assert_success();

@@ -12,6 +12,11 @@ pub(crate) fn chapter(text: &str) -> Book {
         "chapters/01-page/proto/a.proto",
         "service A {\n}\nmessage B {\n}\nmessage C {\n}\n",
     );
+    book.write(
+        "chapters/01-page/Cargo.toml",
+        "[package]\nname = \"page\"\nedition = \"2024\"\n",
+    );
+    book.write("chapters/01-page/src/main.rs", "fn main() {}\n");
     book.write(PAGE, text);
     book
 }

@@ -117,6 +117,9 @@ fn chapter_03_needs_the_tests_of_the_reader() {
 #[test]
 fn sitting_05b_needs_the_stories_of_the_reader_and_chapter_05_does_not() {
     let tiny = with_chapter("05");
+    tiny.write("book/src/05-empty.md", "");
+    let summary = tiny.read("book/src/SUMMARY.md") + &"\n- [Page](05-empty.md)".repeat(2);
+    tiny.write("book/src/SUMMARY.md", &summary);
     for name in ["Cargo.toml", "src/main.rs", "tests/lesson.rs"] {
         let text = tiny.read(&format!("chapters/05-tiny/{name}"));
         let text = text.replace("../../", "../../../../");
