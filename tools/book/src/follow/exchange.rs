@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 use super::screen;
 use super::shell::Shell;
 use crate::finding::Problem;
-use crate::output::compare;
+use crate::output::{compare, hole};
 use crate::reader::transcript::Input;
 
 /// How often a condition is checked while nothing is printed.
@@ -121,7 +121,7 @@ fn await_output(
         })?;
     }
     // A hole at the end of a line matches before all of its text has arrived.
-    let records = mode.updates && expected.output.iter().any(|it| compare::has_hole(it));
+    let records = mode.updates && expected.output.iter().any(|it| hole::has_hole(it));
     let is_within_line = |output: &str| !output.trim_end_matches("> ").ends_with('\n');
     wait(shell, mode.limit, |it| {
         let found = screen::find(&expected.output, &printed(it, input, expected));

@@ -11,7 +11,7 @@ use super::screen;
 use super::shell::Shell;
 use super::stand_in::StandIn;
 use crate::finding::Problem;
-use crate::output::compare;
+use crate::output::{compare, hole};
 use crate::reader::instruction::{Folder, Run};
 use crate::reader::transcript::{self, Exchange, Input};
 
@@ -138,7 +138,7 @@ impl<'a> Terminals<'a> {
 
 /// Replaces only the lines with holes, because `filled` lacks the lines that do not count.
 fn refill(shown: &[String], filled: &[String]) -> Vec<String> {
-    let has_hole = |line: &&String| compare::has_hole(line) && !screen::is_progress(line);
+    let has_hole = |line: &&String| hole::has_hole(line) && !screen::is_progress(line);
     let mut filled = filled.iter().filter(has_hole);
     let refilled = |line| {
         has_hole(&line)

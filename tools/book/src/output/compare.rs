@@ -1,28 +1,27 @@
 //! Compares the output of a program with the output on the page.
 //!
 //! On the page, a line `[...]` (an elision) stands for any number of lines, and a hole for any text
-//! within a line. An author writes a hole as `[..]`, and an update fills it, as in `node «2»`.
+//! within a line.
 //!
 //! As in a diff, the comparison finds the alignment of the two texts that has the lowest edit cost.
 //! The texts match if this cost is zero. An update uses the same alignment to decide which holes
 //! and elisions to keep.
 
 use std::fmt::Write;
-use std::sync::LazyLock;
 
-use regex::Regex;
+use super::hole::{carry_over, emptied, fill, line_matches};
 
 pub(crate) const ANY_LINES: &str = "[...]";
-const ANY_TEXT: &str = "[..]";
-static HOLE: LazyLock<Regex> =
-    LazyLock::new(|| Regex::new(r"«[^«»\n]*»|\[\.\.\]").expect("a constant pattern"));
 
 /// Changing a line must cost less than deleting it. Suppose that a line next to an elision is out
 /// of date. If deleting were cheaper, an update would delete that line instead of correcting it,
 /// and the elision would hide the new text.
-const CHANGED: u32 = 2;
-const NEW: u32 = 2;
-const DELETED: u32 = 3;
+const CHANGED: usize = 200;
+const NEW: usize = 200;
+const DELETED: usize = 300;
+/// A change costs up to this much less if words stay. Between two elisions, nothing else tells which
+/// printed line is the new form of a shown one.
+const SAME_WORDS: usize = 99;
 
 /// The maximum length of a diff. A longer diff would not help the author.
 const MAX_DIFF_LINES: usize = 24;
@@ -68,7 +67,7 @@ pub(crate) fn align<'a>(shown: &'a [String], printed: &'a [String]) -> Alignment
 }
 
 /// `costs[s][p]` is the lowest cost of aligning `shown[s..]` with `printed[p..]`.
-fn costs(shown: &[String], printed: &[String]) -> Vec<Vec<u32>> {
+fn costs(shown: &[String], printed: &[String]) -> Vec<Vec<usize>> {
     let mut costs = vec![vec![0; printed.len() + 1]; shown.len() + 1];
     for p in (0..printed.len()).rev() {
         costs[shown.len()][p] = costs[shown.len()][p + 1] + NEW;
@@ -84,7 +83,7 @@ fn costs(shown: &[String], printed: &[String]) -> Vec<Vec<u32>> {
                 let step = if line_matches(&shown[s], &printed[p]) {
                     0
                 } else {
-                    CHANGED
+                    change_cost(&shown[s], &printed[p])
                 };
                 (costs[s + 1][p + 1] + step)
                     .min(costs[s + 1][p] + DELETED)
@@ -95,7 +94,7 @@ fn costs(shown: &[String], printed: &[String]) -> Vec<Vec<u32>> {
     costs
 }
 
-fn trace(shown: &[String], printed: &[String], costs: &[Vec<u32>]) -> Vec<Pair> {
+fn trace(shown: &[String], printed: &[String], costs: &[Vec<usize>]) -> Vec<Pair> {
     let (mut s, mut p) = (0, 0);
     let mut pairs = Vec::new();
     while s < shown.len() || p < printed.len() {
@@ -115,7 +114,7 @@ fn trace(shown: &[String], printed: &[String], costs: &[Vec<u32>]) -> Vec<Pair> 
                 printed: p,
             });
             (s, p) = (s + 1, p + 1);
-        } else if both && cost == costs[s + 1][p + 1] + CHANGED {
+        } else if both && cost == costs[s + 1][p + 1] + change_cost(&shown[s], &printed[p]) {
             pairs.push(Pair::Changed {
                 shown: s,
                 printed: p,
@@ -132,42 +131,14 @@ fn trace(shown: &[String], printed: &[String], costs: &[Vec<u32>]) -> Vec<Pair> 
     pairs
 }
 
+fn change_cost(pattern: &str, printed: &str) -> usize {
+    let words = pattern.split_ascii_whitespace();
+    let kept: usize = words.filter(|it| printed.contains(it)).map(str::len).sum();
+    CHANGED - SAME_WORDS * kept / pattern.len().max(printed.len()).max(kept + 1)
+}
+
 fn is_elision(line: &str) -> bool {
     line.trim() == ANY_LINES
-}
-
-pub(crate) fn has_hole(text: &str) -> bool {
-    HOLE.is_match(text)
-}
-
-/// Whether the line has a hole that no run has filled.
-pub(crate) fn is_unfilled(line: &str) -> bool {
-    HOLE.find_iter(line).any(|hole| hole.as_str() == ANY_TEXT)
-}
-
-fn emptied(line: &str) -> String {
-    HOLE.replace_all(line, ANY_TEXT).into_owned()
-}
-
-fn line_matches(pattern: &str, printed: &str) -> bool {
-    fill(pattern, printed).is_some()
-}
-
-/// Fills each `[..]` of `pattern` with its part of `printed`, if the two match.
-fn fill(pattern: &str, printed: &str) -> Option<String> {
-    let mut parts = pattern.split(ANY_TEXT).peekable();
-    let first = parts.next()?;
-    let mut rest = printed.strip_prefix(first)?;
-    let mut filled = first.to_owned();
-    while let Some(part) = parts.next() {
-        let (text, after) = match parts.peek() {
-            Some(_) => rest.split_once(part)?,
-            None => (rest.strip_suffix(part)?, ""),
-        };
-        filled.extend(["«", text, "»", part]);
-        rest = after;
-    }
-    rest.is_empty().then_some(filled)
 }
 
 impl Alignment<'_> {
@@ -185,9 +156,13 @@ impl Alignment<'_> {
                     lines.extend(fill(&emptied(&self.shown[shown]), &self.printed[printed]));
                 }
                 Pair::Elision => lines.push(ANY_LINES.to_string()),
-                Pair::Changed { printed, .. } | Pair::New { printed } => {
-                    lines.push(self.printed[printed].clone());
+                Pair::Changed { shown, printed } => {
+                    lines.push(carry_over(
+                        &emptied(&self.shown[shown]),
+                        &self.printed[printed],
+                    ));
                 }
+                Pair::New { printed } => lines.push(self.printed[printed].clone()),
                 Pair::Elided | Pair::Deleted { .. } => {}
             }
         }
@@ -291,6 +266,27 @@ mod tests {
     #[test]
     fn an_elision_does_not_swallow_the_line_that_changed_after_it() {
         assert_eq!(updated("a\n[...]\nend 1", "a\nb\nend 2"), "a\n[...]\nend 2");
+    }
+
+    #[test]
+    fn a_changed_line_keeps_its_holes_but_another_line_gets_none() {
+        let shown = "2 passed; «0» filtered out; finished in «0.00s»";
+        assert_eq!(
+            updated(shown, "3 passed; 0 filtered out; finished in 0.01s"),
+            "3 passed; «0» filtered out; finished in «0.01s»"
+        );
+        assert_eq!(updated(shown, "error: no tests"), "error: no tests");
+    }
+
+    #[test]
+    fn a_reworded_line_is_found_between_two_elisions() {
+        assert_eq!(
+            updated(
+                "[...]\none of three\n[...]",
+                "a\none of 3\nentry 3 of term 1"
+            ),
+            "[...]\none of 3\n[...]"
+        );
     }
 
     #[test]

@@ -8,6 +8,7 @@
 mod block;
 mod command;
 pub(crate) mod compare;
+pub(crate) mod hole;
 pub(crate) mod recording;
 mod run;
 mod trace;

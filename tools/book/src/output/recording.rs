@@ -6,7 +6,7 @@
 
 use std::path::Path;
 
-use super::compare;
+use super::hole;
 use crate::finding::{Finding, Problem};
 use crate::page;
 
@@ -20,7 +20,7 @@ pub(crate) fn check(file: &Path, text: &str) -> Option<Finding> {
         .iter()
         .filter(|it| it.language() == "console")
     {
-        let is_unfilled = |line: &str| !line.starts_with("$ ") && compare::is_unfilled(line);
+        let is_unfilled = |line: &str| !line.starts_with("$ ") && hole::is_unfilled(line);
         if let Some(index) = fence.body.lines().position(is_unfilled) {
             let fix = if fence.is_terminal() {
                 &follow
@@ -52,5 +52,5 @@ fn stamp(text: &str) -> Option<String> {
         .filter(page::Fence::is_terminal);
     let shown: String = terminals.map(|fence| fence.body).collect();
     let checksum = crc32fast::hash(shown.replace(['«', '»', '\r'], "").as_bytes());
-    compare::has_hole(&shown).then(|| format!("{STAMP}{checksum:08x} -->"))
+    hole::has_hole(&shown).then(|| format!("{STAMP}{checksum:08x} -->"))
 }

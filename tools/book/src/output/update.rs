@@ -7,7 +7,7 @@ use anyhow::{Context, Result};
 
 use super::block::{Fault, OutputBlock};
 use super::run::Runner;
-use super::{compare, is_output_block, print, read_pages, trace};
+use super::{compare, hole, is_output_block, print, read_pages, trace};
 use crate::cli::RunOptions;
 use crate::finding::{self, Finding, Problem, counted};
 use crate::page::{self, Fence};
@@ -84,7 +84,7 @@ fn new_body(workspace: &Workspace, runner: &mut Runner, fence: &Fence) -> Result
         }
         let alignment = compare::align(&step.expected, &printed);
         lines.push(format!("$ {}", step.command));
-        if alignment.matches() && !step.expected.iter().any(|it| compare::is_unfilled(it)) {
+        if alignment.matches() && !step.expected.iter().any(|it| hole::is_unfilled(it)) {
             lines.extend(step.expected.iter().cloned());
         } else {
             lines.extend(alignment.updated());
