@@ -98,6 +98,11 @@ impl<'a> Replay<'a> {
             self.undo_experiments();
         } else if let Some((action, file)) = Action::of_fence(block.info).transpose()? {
             self.change(&action, file, &block.body)?;
+        } else if let Some(word) = words().find(|it| it.contains('=') && !it.starts_with("exit=")) {
+            return Err(Problem::new(
+                format!("unknown attribute `{word}`"),
+                "write `create=`, `replace=`, `append=`, `edit=`, `try=` or `terminal=`",
+            ));
         }
         Ok(())
     }

@@ -94,6 +94,17 @@ fn an_uncommitted_edit_is_discarded_only_by_force() {
 }
 
 #[test]
+fn a_mistyped_attribute_deletes_no_code() {
+    let repository = Repository::committed();
+    repository.edit(FIRST_PAGE, "create=", "craete=");
+    assert!(
+        repository
+            .sync(&[], 1)
+            .contains("01-a.md:8: unknown attribute `craete=")
+    );
+}
+
+#[test]
 fn a_fresh_clone_on_windows_has_no_edits() {
     let repository = Repository::committed();
     fs::remove_dir_all(repository.path("target")).unwrap();
