@@ -98,9 +98,11 @@ impl<'a> Replay<'a> {
             self.undo_experiments();
         } else if let Some((action, file)) = Action::of_fence(block.info).transpose()? {
             self.change(&action, file, &block.body)?;
-        } else if let Some(word) = words().find(|it| it.contains('=') && !it.starts_with("exit=")) {
+        } else if block.info.trim().contains([',', ' ', '='])
+            && !block.info.starts_with("console,exit=")
+        {
             return Err(Problem::new(
-                format!("unknown attribute `{word}`"),
+                format!("unknown attribute in `{}`", block.info),
                 "write `create=`, `replace=`, `append=`, `edit=`, `try=` or `terminal=`",
             ));
         }

@@ -95,13 +95,15 @@ fn an_uncommitted_edit_is_discarded_only_by_force() {
 
 #[test]
 fn a_mistyped_attribute_deletes_no_code() {
-    let repository = Repository::committed();
-    repository.edit(FIRST_PAGE, "create=", "craete=");
-    assert!(
-        repository
-            .sync(&[], 1)
-            .contains("01-a.md:8: unknown attribute `craete=")
-    );
+    for typo in [",craete=", ",create:", ".create="] {
+        let repository = Repository::committed();
+        repository.edit(FIRST_PAGE, ",create=", typo);
+        assert!(
+            repository
+                .sync(&[], 1)
+                .contains("01-a.md:8: unknown attribute")
+        );
+    }
 }
 
 #[test]
