@@ -60,5 +60,11 @@ pub(super) fn write(
     fs::write(&path, recording::stamped(&source))
         .with_context(|| format!("cannot write {shown}"))?;
     println!("updated {shown}");
+    for difference in run.iter().filter_map(|it| it.1.difference.as_ref()) {
+        println!(
+            "Check that the page still makes its point. {}",
+            difference.what
+        );
+    }
     Ok(())
 }

@@ -192,9 +192,11 @@ fn wrong_output_fails_and_an_update_corrects_it() {
     let said = tutorial.follow(&["--page", "01-"]);
     said.finds(FIRST, "section \"Adding up\", block 7 (Terminal 1)");
     assert_says(&said, "- the sum is 9\n    + the sum is 2");
-    tutorial
-        .follow(&["--page", "01-", "--update"])
-        .assert_success();
+    let said = tutorial.follow(&["--page", "01-", "--update"]);
+    assert!(
+        said.assert_success().stdout.contains("+ the sum is 2"),
+        "{said}"
+    );
     assert_eq!(tutorial.book.read(FIRST), page);
 }
 
