@@ -57,6 +57,19 @@ sample() {
     done | sort | sed -n "1,$1s/^[^ ]* //p"
 }
 
+# Each of these steps spends minutes on a build of its own.
+slow_steps=(documentation fuzz-targets labs node-simulator packages simulator)
+
+# is_due STEP PATHS...: whether one of `slow_steps` runs. Unless its paths have changed, it takes
+# turns with the others.
+is_due() {
+    if is_exhaustive || has_changed "${@:2}" || [ "$(sample 1 "${slow_steps[@]}")" = "$1" ]; then
+        return 0
+    fi
+    echo "The sample leaves out the step \"$1\", whose files have not changed. --all runs it."
+    return 1
+}
+
 # Installs the Debian packages that are missing, and fails if apt does. Without root or apt, it does
 # nothing, and the steps that need the packages call `skip_check`.
 install_packages() {
