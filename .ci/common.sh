@@ -60,8 +60,8 @@ sample() {
 # Each of these steps spends minutes on a build of its own.
 slow_steps=(documentation fuzz-targets labs node-simulator packages simulator)
 
-# is_due STEP PATHS...: whether one of `slow_steps` runs. Unless its paths have changed, it takes
-# turns with the others.
+# is_due STEP PATHS...: whether one of `slow_steps` runs. It does if its paths have changed, or
+# if the sample picks it.
 is_due() {
     if is_exhaustive || has_changed "${@:2}" || [ "$(sample 1 "${slow_steps[@]}")" = "$1" ]; then
         return 0
