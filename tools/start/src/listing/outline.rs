@@ -92,8 +92,12 @@ fn items(lines: &[&str]) -> Vec<Item> {
 
 /// Returns the keyword and the name of the item that begins on this line.
 fn declaration(mut line: &str) -> Option<(&str, &str)> {
-    for modifier in ["pub ", "pub(crate) ", "async "] {
+    for modifier in ["pub ", "pub(crate) ", "pub(super) ", "async "] {
         line = line.strip_prefix(modifier).unwrap_or(line);
+    }
+    if line.starts_with("impl<") {
+        let name = line.split_once("> ")?.1.split(['<', '{']).next()?;
+        return Some(("impl", name.trim_end()));
     }
     let (keyword, rest) = line.split_once(' ')?;
     let name = match keyword {
@@ -122,6 +126,8 @@ mod tests {
         assert_eq!(describe(&lines, 5..9), "B::f");
         assert_eq!(describe(&lines, 9..12), "impl B, fn g");
         assert_eq!(describe(&["[a]", "[b]", "c = 1"], 2..3), "[b]");
+        let generic = ["impl<S: T> A<S> {", "    pub(super) fn f() {}", "}"];
+        assert_eq!(describe(&generic, 1..2), "A::f");
     }
 
     #[test]
