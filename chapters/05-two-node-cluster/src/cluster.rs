@@ -31,6 +31,11 @@ impl Cluster {
         Ok(self.nodes.get_mut(&id).ok_or("there is no such node")?)
     }
 
+    /// Returns the number of nodes.
+    pub fn size(&self) -> NodeId {
+        self.nodes.len() as NodeId
+    }
+
     /// Lets all nodes work, and then takes a message out of an inbox.
     pub fn next_message(&mut self) -> Result<Option<Message>> {
         for node in self.nodes.values_mut() {

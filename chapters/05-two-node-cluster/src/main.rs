@@ -2,6 +2,7 @@
 
 pub mod cluster;
 pub mod draw;
+pub mod live;
 pub mod node;
 pub mod peers;
 pub mod script;

@@ -17,13 +17,13 @@ fn a_lost_message() -> Result<()> {
     cluster.next_message()?;
     cluster.deliver_all()?;
     let log = draw::log(cluster.node(1)?.raft().storage())?;
-    assert_eq!(log, "[2 t2 -] [4 t2 10]?");
+    assert_eq!(log, "[2 t2 -] [3 t2 +node 2] [4 t2 10]?");
 
     println!("A tick passes.");
     cluster.node(1)?.tick()?;
     cluster.deliver_all()?;
     let log = draw::log(cluster.node(2)?.raft().storage())?;
-    assert_eq!(log, "[2 t2 -] [4 t2 10]");
+    assert_eq!(log, "[2 t2 -] [3 t2 +node 2] [4 t2 10]");
     Ok(())
 }
 
@@ -132,5 +132,17 @@ fn a_split_brain() -> Result<()> {
     cluster.talk(&ALL)?;
     assert_eq!(cluster.describe(1)?, "t2 leader [2 t2 -] [3 t2 10]");
     assert_eq!(cluster.describe(2)?, "t2 leader [4 t2 -] [5 t2 99]");
+    Ok(())
+}
+
+#[test]
+fn a_stopped_leader() -> Result<()> {
+    let mut cluster = super::live::LiveCluster::of_three()?;
+    let first = cluster.wait_for_leader()?;
+    cluster.stop(first)?;
+    cluster.wait_for_leader()?;
+
+    cluster.resume(first)?;
+    assert_ne!(cluster.wait_for_leader()?, first);
     Ok(())
 }

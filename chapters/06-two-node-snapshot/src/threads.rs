@@ -15,27 +15,12 @@ const TICK: Duration = Duration::from_millis(100);
 /// Something for a node's thread to do.
 type Request = Box<dyn FnOnce(&mut Node) + Send>;
 
-/// Runs a node until nobody can send it requests any more.
-fn run(mut node: Node, inbox: &Receiver<Message>, requests: &Receiver<Request>) -> Result<()> {
-    let clock = tick(TICK);
-    loop {
-        select_biased! {
-            recv(inbox) -> message => node.step(message?)?,
-            recv(clock) -> _ => node.tick()?,
-            recv(requests) -> request => match request {
-                Ok(request) => request(&mut node),
-                Err(_) => return Ok(()),
-            },
-        }
-        node.settle()?;
-    }
-}
-
 /// The way to a node's thread. Dropping it stops the node.
-struct Handle(Sender<Request>);
+pub(super) struct Handle(pub(super) Sender<Request>);
 
 impl Handle {
-    fn call<T: Send + 'static>(
+    /// Runs `function` in the node's thread, and waits for its result.
+    pub(super) fn call<T: Send + 'static>(
         &self,
         function: impl FnOnce(&mut Node) -> Result<T> + Send + 'static,
     ) -> Result<T> {
@@ -57,7 +42,8 @@ impl Handle {
     }
 }
 
-fn spawn(id: NodeId, peers: &Peers, inbox: &Receiver<Message>) -> Result<Handle> {
+/// Starts a thread that calls `run` with a new node.
+pub(super) fn spawn(id: NodeId, peers: &Peers, inbox: &Receiver<Message>) -> Result<Handle> {
     let (node, inbox) = (Node::new(id, peers.clone())?, inbox.clone());
     let (handle, requests) = bounded(0);
     thread::spawn(move || {
@@ -85,4 +71,20 @@ pub fn demo() -> Result<()> {
         println!("{}", handle.call(|node| node.status())?);
     }
     Ok(())
+}
+
+/// Runs a node until nobody can send it requests any more.
+fn run(mut node: Node, inbox: &Receiver<Message>, requests: &Receiver<Request>) -> Result<()> {
+    let clock = tick(TICK);
+    loop {
+        select_biased! {
+            recv(inbox) -> message => node.step(message?)?,
+            recv(clock) -> _ => node.tick()?,
+            recv(requests) -> request => match request {
+                Ok(request) => request(&mut node),
+                Err(_) => return Ok(()),
+            },
+        }
+        node.settle()?;
+    }
 }

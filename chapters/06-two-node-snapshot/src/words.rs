@@ -7,9 +7,15 @@ use raft_kernel::{Message, MessageBody as Body};
 use super::draw;
 
 /// Prints who says what to whom, and in which term.
-#[rustfmt::skip]
 pub fn print(message: &Message) {
+    println!("{}", line(message));
+}
+
+/// Returns the line that `print` prints.
+#[rustfmt::skip]
+pub fn line(message: &Message) -> String {
     let words = match &message.body {
+        Body::InstallSnapshot { snapshot } => format!("Here is my state at {}.", snapshot.index),
         Body::RequestPreVote { last_index, last_term, .. } =>
             format!("Would you vote for me? I end at {last_index} t{last_term}."),
         Body::RequestPreVoteResponse(Granted) => "I would.".into(),
@@ -33,5 +39,5 @@ pub fn print(message: &Message) {
         Body::HeartbeatResponse { .. } => "I hear you.".into(),
         other => other.name().into(),
     };
-    println!("{} -> {} t{} {words}", message.from, message.to, message.term);
+    format!("{} -> {} t{} {words}", message.from, message.to, message.term)
 }

@@ -1,7 +1,9 @@
 //! A replicated system, built on the engine `raft-kernel`.
 
+pub mod by_hand;
 pub mod cluster;
 pub mod draw;
+pub mod live;
 pub mod node;
 pub mod peers;
 pub mod script;
@@ -10,9 +12,8 @@ pub mod state;
 #[cfg(test)]
 mod stories;
 pub mod threads;
+pub mod verbs;
 pub mod words;
-
-use cluster::Cluster;
 
 /// A result. Most errors are only ever printed, so their type does not matter.
 pub type Result<T, E = Box<dyn std::error::Error + Send + Sync>> = std::result::Result<T, E>;
@@ -26,20 +27,8 @@ fn main() {
 
 fn run() -> Result<()> {
     match std::env::args().nth(1).as_deref() {
-        None => by_hand(),
+        None => by_hand::run(),
         Some("threads") => threads::demo(),
         Some(other) => Err(format!("unknown argument: {other}").into()),
     }
-}
-
-fn by_hand() -> Result<()> {
-    let mut cluster = Cluster::new(2)?;
-    cluster.bootstrap()?;
-    for number in 1..=12_u64 {
-        cluster.node(1)?.propose(&number.to_le_bytes())?;
-    }
-
-    println!("Node 2 joins.");
-    cluster.node(1)?.add_voter(2)?;
-    cluster.deliver_all()
 }

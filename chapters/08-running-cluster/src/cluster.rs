@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use crossbeam_channel::Receiver;
-use raft_kernel::{Message, NodeId, Role};
+use raft_kernel::{Message, MessageBody, NodeId, Role};
 
 use super::node::Node;
 use super::peers::Peers;
@@ -13,6 +13,7 @@ use super::{Result, show};
 pub struct Cluster {
     nodes: BTreeMap<NodeId, Node>,
     inboxes: Vec<Receiver<Message>>,
+    max_entries: usize,
 }
 
 impl Cluster {
@@ -23,7 +24,16 @@ impl Cluster {
         for id in 1..=size {
             nodes.insert(id, Node::new(id, peers.clone())?);
         }
-        Ok(Cluster { nodes, inboxes })
+        Ok(Cluster {
+            nodes,
+            inboxes,
+            max_entries: usize::MAX,
+        })
+    }
+
+    /// From now on, a message has room for only one entry.
+    pub fn one_entry_per_message(&mut self) {
+        self.max_entries = 1;
     }
 
     /// Returns one of the nodes.
@@ -31,12 +41,23 @@ impl Cluster {
         Ok(self.nodes.get_mut(&id).ok_or("there is no such node")?)
     }
 
+    /// Returns the number of nodes.
+    pub fn size(&self) -> NodeId {
+        self.nodes.len() as NodeId
+    }
+
     /// Lets all nodes work, and then takes a message out of an inbox.
     pub fn next_message(&mut self) -> Result<Option<Message>> {
         for node in self.nodes.values_mut() {
             node.settle()?;
         }
-        Ok(self.inboxes.iter().find_map(|inbox| inbox.try_recv().ok()))
+        let mut next = self.inboxes.iter().find_map(|inbox| inbox.try_recv().ok());
+        if let Some(message) = &mut next
+            && let MessageBody::AppendEntries { entries, .. } = &mut message.body
+        {
+            *entries = entries.slice(0..entries.len().min(self.max_entries));
+        }
+        Ok(next)
     }
 
     /// Prints a message, and passes it to its receiver.

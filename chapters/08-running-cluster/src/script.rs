@@ -2,7 +2,7 @@
 
 use std::collections::VecDeque;
 
-use raft_kernel::NodeId;
+use raft_kernel::{NodeId, Storage};
 
 use super::cluster::Cluster;
 use super::{Result, draw, words};
@@ -50,7 +50,7 @@ impl Cluster {
                 self.node(message.to)?.step(message)?;
             }
         }
-        for id in ALL {
+        for id in 1..=self.size() {
             println!("  node {id}: {}", self.describe(id)?);
         }
         Ok(())
@@ -88,5 +88,24 @@ impl Cluster {
             Err(error) => println!("Node {id} refuses the command {number}: {error}"),
         }
         Ok(())
+    }
+
+    /// Replaces the entries that a node has applied with a snapshot.
+    pub fn compact(&mut self, id: NodeId) -> Result<()> {
+        println!("Node {id} compacts its log.");
+        let node = self.node(id)?;
+        node.settle()?;
+        let applied = node.raft().status().applied;
+        if applied >= node.raft().storage().first_index()? {
+            node.compact(applied)?;
+        }
+        Ok(())
+    }
+
+    /// Pulls a node's plug between two turns, and starts it again.
+    pub fn crash(&mut self, id: NodeId) -> Result<()> {
+        println!("Node {id} crashes, and restarts.");
+        self.node(id)?.settle()?;
+        self.node(id)?.restart()
     }
 }

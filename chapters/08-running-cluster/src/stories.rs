@@ -17,13 +17,13 @@ fn a_lost_message() -> Result<()> {
     cluster.next_message()?;
     cluster.deliver_all()?;
     let log = draw::log(cluster.node(1)?.raft().storage())?;
-    assert_eq!(log, "[2 t2 -] [4 t2 10]?");
+    assert_eq!(log, "[2 t2 -] [3 t2 +node 2] [4 t2 10]?");
 
     println!("A tick passes.");
     cluster.node(1)?.tick()?;
     cluster.deliver_all()?;
     let log = draw::log(cluster.node(2)?.raft().storage())?;
-    assert_eq!(log, "[2 t2 -] [4 t2 10]");
+    assert_eq!(log, "[2 t2 -] [3 t2 +node 2] [4 t2 10]");
     Ok(())
 }
 
@@ -132,5 +132,137 @@ fn a_split_brain() -> Result<()> {
     cluster.talk(&ALL)?;
     assert_eq!(cluster.describe(1)?, "t2 leader [2 t2 -] [3 t2 10]");
     assert_eq!(cluster.describe(2)?, "t2 leader [4 t2 -] [5 t2 99]");
+    Ok(())
+}
+
+#[test]
+fn a_stopped_leader() -> Result<()> {
+    let mut cluster = super::live::LiveCluster::of_three()?;
+    let first = cluster.wait_for_leader()?;
+    cluster.stop(first)?;
+    cluster.wait_for_leader()?;
+
+    cluster.resume(first)?;
+    assert_ne!(cluster.wait_for_leader()?, first);
+    Ok(())
+}
+
+#[test]
+fn a_newcomer() -> Result<()> {
+    let mut cluster = Cluster::new(2)?;
+    cluster.bootstrap()?;
+    cluster.propose(1, 10)?;
+    cluster.propose(1, 20)?;
+    cluster.compact(1)?;
+
+    cluster.add_voter(1, 2)?;
+    cluster.talk(&[1, 2])?;
+    assert!(cluster.states_agree()?);
+    Ok(())
+}
+
+#[test]
+fn a_long_sleep() -> Result<()> {
+    let mut cluster = Cluster::led_by_node_1()?;
+    cluster.propose(1, 10)?;
+    cluster.propose(1, 20)?;
+    cluster.talk(&[1, 2])?;
+    cluster.compact(1)?;
+
+    // Node 3 wakes up.
+    cluster.tick(1)?;
+    cluster.talk_until(&ALL, "I lack your entry")?;
+    cluster.tick(1)?;
+    cluster.talk(&ALL)?;
+    assert!(cluster.states_agree()?);
+    Ok(())
+}
+
+#[test]
+fn two_at_once() -> Result<()> {
+    let mut cluster = Cluster::new(5)?;
+    cluster.bootstrap_voters(&[1, 2, 3])?;
+    cluster.time_out(1)?;
+    cluster.talk(&[1, 2, 3])?;
+
+    cluster.add_voter(1, 4)?;
+    cluster.add_voter(1, 5)?;
+    cluster.talk(&[1, 2, 3, 4, 5])?;
+    assert_ne!(cluster.describe(4)?, cluster.describe(5)?);
+    Ok(())
+}
+
+#[test]
+fn a_quiet_day() -> Result<()> {
+    let mut cluster = Cluster::led_by_node_1()?;
+    cluster.propose(1, 10)?;
+    cluster.talk(&ALL)?;
+    assert!(cluster.states_agree()?);
+    Ok(())
+}
+
+#[test]
+fn a_blink() -> Result<()> {
+    let mut cluster = Cluster::led_by_node_1()?;
+    cluster.propose(1, 1)?;
+    cluster.propose(1, 2)?;
+    cluster.propose(1, 3)?;
+    cluster.propose(1, 4)?;
+    cluster.propose(1, 5)?;
+    cluster.talk(&ALL)?;
+
+    // Node 3 misses one command.
+    cluster.propose(1, 100)?;
+    cluster.talk(&[1, 2])?;
+    cluster.tick(1)?;
+    cluster.talk(&ALL)?;
+    assert!(cluster.states_agree()?);
+    Ok(())
+}
+
+#[test]
+fn a_crashed_voter() -> Result<()> {
+    let mut cluster = Cluster::of_three()?;
+    cluster.time_out(1)?;
+    cluster.talk_until(&[1, 2], "You have my vote.")?;
+    cluster.crash(2)?;
+
+    cluster.time_out(3)?;
+    cluster.talk(&[2, 3])?;
+    assert_eq!(cluster.describe(3)?, "t2 follower");
+    Ok(())
+}
+
+#[test]
+fn figure_8() -> Result<()> {
+    // Node 1 accepts the 10, but cannot pass it on.
+    let mut cluster = Cluster::led_by_node_1()?;
+    cluster.propose(1, 10)?;
+    cluster.crash(1)?;
+    cluster.time_out(2)?;
+    cluster.talk(&[])?;
+
+    // Node 3 wins term 3, and gets no further.
+    cluster.time_out(3)?;
+    cluster.talk_until(&[2, 3], "You have my vote.")?;
+    cluster.crash(3)?;
+
+    // Node 1 learns that term 3 is taken. It wins term 4, and gets the 10 to node 2.
+    cluster.one_entry_per_message();
+    cluster.time_out(1)?;
+    cluster.talk(&[1, 2])?;
+    cluster.time_out(1)?;
+    cluster.talk_until(&[1, 2], "I match up to 5.")?;
+    cluster.crash(1)?;
+    cluster.time_out(2)?;
+    cluster.talk(&[])?;
+
+    // Node 3 learns that term 4 is taken, and asks for term 5.
+    cluster.time_out(3)?;
+    cluster.talk(&[2, 3])?;
+    cluster.time_out(3)?;
+    cluster.talk(&[2, 3])?;
+    assert!(cluster.states_agree()?);
+    assert_eq!(cluster.describe(3)?, "t5 leader [4 t2 -] [5 t3 -] [6 t5 -]");
     Ok(())
 }

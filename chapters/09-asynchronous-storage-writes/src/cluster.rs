@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use crossbeam_channel::Receiver;
-use raft_kernel::{Message, NodeId, Role};
+use raft_kernel::{Message, MessageBody, NodeId, Role};
 
 use super::node::{Node, persist};
 use super::peers::Peers;
@@ -13,6 +13,7 @@ use super::{Result, show};
 pub struct Cluster {
     nodes: BTreeMap<NodeId, Node>,
     inboxes: Vec<Receiver<Message>>,
+    max_entries: usize,
     /// The nodes whose disks finish no write for now.
     pub stalled: Vec<NodeId>,
 }
@@ -28,13 +29,24 @@ impl Cluster {
         Ok(Cluster {
             nodes,
             inboxes,
+            max_entries: usize::MAX,
             stalled: Vec::new(),
         })
+    }
+
+    /// From now on, a message has room for only one entry.
+    pub fn one_entry_per_message(&mut self) {
+        self.max_entries = 1;
     }
 
     /// Returns one of the nodes.
     pub fn node(&mut self, id: NodeId) -> Result<&mut Node> {
         Ok(self.nodes.get_mut(&id).ok_or("there is no such node")?)
+    }
+
+    /// Returns the number of nodes.
+    pub fn size(&self) -> NodeId {
+        self.nodes.len() as NodeId
     }
 
     /// Lets all nodes work, and then takes a message out of an inbox.
@@ -49,7 +61,13 @@ impl Cluster {
                 node.settle()?;
             }
         }
-        Ok(self.inboxes.iter().find_map(|inbox| inbox.try_recv().ok()))
+        let mut next = self.inboxes.iter().find_map(|inbox| inbox.try_recv().ok());
+        if let Some(message) = &mut next
+            && let MessageBody::AppendEntries { entries, .. } = &mut message.body
+        {
+            *entries = entries.slice(0..entries.len().min(self.max_entries));
+        }
+        Ok(next)
     }
 
     /// Prints a message, and passes it to its receiver.

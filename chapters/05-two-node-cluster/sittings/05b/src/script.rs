@@ -50,7 +50,7 @@ impl Cluster {
                 self.node(message.to)?.step(message)?;
             }
         }
-        for id in ALL {
+        for id in 1..=self.size() {
             println!("  node {id}: {}", self.describe(id)?);
         }
         Ok(())

@@ -17,13 +17,13 @@ fn a_lost_message() -> Result<()> {
     cluster.next_message()?;
     cluster.deliver_all()?;
     let log = draw::log(cluster.node(1)?.raft().storage())?;
-    assert_eq!(log, "[2 t2 -] [4 t2 10]?");
+    assert_eq!(log, "[2 t2 -] [3 t2 +node 2] [4 t2 10]?");
 
     println!("A tick passes.");
     cluster.node(1)?.tick()?;
     cluster.deliver_all()?;
     let log = draw::log(cluster.node(2)?.raft().storage())?;
-    assert_eq!(log, "[2 t2 -] [4 t2 10]");
+    assert_eq!(log, "[2 t2 -] [3 t2 +node 2] [4 t2 10]");
     Ok(())
 }
 

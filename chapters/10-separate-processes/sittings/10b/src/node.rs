@@ -147,7 +147,9 @@ impl Node {
             self.apply(entry)?;
             let response = Response::Done(format!("the sum is {}", self.state.sum));
             self.answer(entry, response);
-            self.compact(entry.index)?;
+            if entry.index.is_multiple_of(SNAPSHOT_EVERY) {
+                self.compact(entry.index)?;
+            }
         }
 
         Ok(self.raft.advance(ready)?)
@@ -192,11 +194,9 @@ impl Node {
         Ok(self.storage.apply_snapshot(snapshot.clone())?)
     }
 
-    /// Takes a snapshot if it is due, and discards the entries that it covers.
-    fn compact(&mut self, applied: Index) -> Result<()> {
-        if !applied.is_multiple_of(SNAPSHOT_EVERY) {
-            return Ok(());
-        }
+    /// Takes a snapshot, and discards the entries that it covers.
+    /// `applied` must be the index of the last entry that was applied.
+    pub fn compact(&mut self, applied: Index) -> Result<()> {
         let (conf_state, data) = (self.conf_state.clone(), self.state.snapshot());
         self.storage.create_snapshot(applied, conf_state, data)?;
         let id = self.raft.id();
