@@ -34,7 +34,8 @@ usage: cargo exercise [list]            lists all tasks with your progress
        cargo exercise reset TASK        restores the starter; asks first and keeps a copy
        cargo exercise test NN [FOLDER]  runs the tests of chapter NN on your own crate: FOLDER,
                                         or the one in mine/ that you are in, or the one that the
-                                        chapter uses; NN can also be a sitting, such as 10b
+                                        chapter uses; NN can also be a sitting, such as 10b;
+                                        05-stories to 09-stories also run your stories
        cargo exercise new LANGUAGE DIR  writes the course's starter for python or go into DIR
 
 for teachers:

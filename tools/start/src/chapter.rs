@@ -15,6 +15,17 @@ const IN_SITTINGS: [(u8, u8); 6] = [(5, 3), (10, 4), (11, 4), (14, 2), (15, 2), 
 /// The subfolder of such a chapter that holds the crates of the other sittings.
 const SITTINGS_FOLDER: &str = "sittings";
 
+/// The chapters that can be named as in `06-stories`, and the stories that each adds. Crates that
+/// were typed from an earlier release lack these, so the number alone does not ask for them.
+const STORIES: [(u8, &[&str]); 5] = [
+    (5, &["a_lost_leader", "a_stopped_leader"]),
+    (6, &["a_newcomer", "a_long_sleep", "two_at_once"]),
+    (7, &["a_quiet_day", "a_blink"]),
+    (8, &["a_crashed_voter", "figure_8"]),
+    (9, &["a_busy_leader", "a_lost_write"]),
+];
+const STORIES_SUFFIX: &str = "-stories";
+
 /// The folder that the repository reserves for the reader's crates.
 pub const MINE: &str = "mine";
 
@@ -28,12 +39,14 @@ const CRATES: [(&str, RangeInclusive<u8>); 6] = [
     ("mine/small", 18..=19),
 ];
 
-/// A chapter in which the reader writes code, or one sitting of it. Displayed as `05` or `10b`.
+/// A chapter in which the reader writes code, or one sitting of it.
+/// Displayed as `05`, `10b` or `06-stories`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Chapter {
     number: u8,
     /// Counted from 0.
     sitting: Option<u8>,
+    stories: &'static [&'static str],
     crate_folder: &'static str,
 }
 
@@ -44,6 +57,7 @@ impl Chapter {
         Some(Self {
             number,
             sitting: None,
+            stories: &[],
             crate_folder,
         })
     }
@@ -53,11 +67,34 @@ impl Chapter {
         if let Ok(number) = name.parse() {
             return Self::new(number);
         }
+        if let Some(number) = name.strip_suffix(STORIES_SUFFIX) {
+            return Self::new(number.parse().ok()?)?.with_stories();
+        }
         let (number, letter) = name.split_at_checked(name.len().checked_sub(1)?)?;
         let page = letter.as_bytes()[0]
             .to_ascii_lowercase()
             .checked_sub(b'a')?;
         Self::new(number.parse().ok()?)?.sitting(page.into())
+    }
+
+    /// The same chapter, named so that its checks include the reader's stories. Returns `None` for
+    /// a sitting, or if there is no such name.
+    pub fn with_stories(self) -> Option<Self> {
+        let &(_, stories) = STORIES.iter().find(|it| it.0 == self.number)?;
+        self.sitting.is_none().then_some(Self { stories, ..self })
+    }
+
+    pub(crate) fn without_stories(self) -> Self {
+        let stories = &[];
+        Self { stories, ..self }
+    }
+
+    /// The tests that the reader's `src/stories.rs` must have. If none, that file is not checked.
+    pub fn required_stories(self) -> &'static [&'static str] {
+        match (self.number, self.sitting) {
+            (5, Some(1)) => &["a_lost_leader"],
+            _ => self.stories,
+        }
     }
 
     /// Names all sittings for a message, as in `05a to 05c, 10a to 10d`.
@@ -127,7 +164,11 @@ impl Chapter {
 impl fmt::Display for Chapter {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let letter: String = self.sitting.into_iter().map(letter).collect();
-        write!(f, "{:02}{letter}", self.number)
+        write!(f, "{:02}{letter}", self.number)?;
+        if !self.stories.is_empty() {
+            f.write_str(STORIES_SUFFIX)?;
+        }
+        Ok(())
     }
 }
 

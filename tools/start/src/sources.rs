@@ -26,6 +26,7 @@ impl Sources {
     /// The program in the folder of a chapter or a sitting, with the manifest that the pages give.
     /// Fails if the folder or a page cannot be read, or if the pages give no manifest.
     pub fn finished(repository: &Path, chapter: Chapter) -> io::Result<Self> {
+        let chapter = chapter.without_stories();
         let mut sources = Self::read(&chapter.finished(repository)?)?;
         let mut replay = Replay::of_manifests(repository);
         for page in Page::all(repository)? {

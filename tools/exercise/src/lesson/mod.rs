@@ -37,7 +37,7 @@ pub(crate) fn chapter(number: &str) -> Result<Chapter, String> {
     let chapter = Chapter::parse(number);
     chapter.ok_or_else(|| {
         format!(
-            "`{number}` is not a chapter with a program. Those are 01 to 16, 18, 19, and the sittings {}",
+            "`{number}` is not a chapter with a program. Those are 01 to 16, 18, 19, 05-stories to 09-stories, and the sittings {}",
             Chapter::all_sittings()
         )
     })
@@ -80,6 +80,9 @@ pub(crate) fn test(
                 say!("Your program passes the tests of chapter {chapter}.");
                 if let Some(sitting) = runner.stricter_sitting() {
                     say!("Its last sitting has further tests: cargo exercise test {sitting}");
+                }
+                if let Some(stories) = chapter.with_stories().filter(|it| *it != chapter) {
+                    say!("To run your stories too: cargo exercise test {stories}");
                 }
                 return Ok(true);
             }

@@ -47,13 +47,12 @@ const STORAGE: Suite = Suite {
     target: "storage",
     says: "the tests in tests/storage.rs pass",
 };
-/// The reader's work in sitting 05b.
+/// The reader's work from 05b to 09.
 pub(super) const STORIES: Suite = Suite {
     file: "src/stories.rs",
     target: "stories",
     says: "the stories in src/stories.rs pass",
 };
-const LOST_LEADER: &str = "a_lost_leader";
 const CLUSTER: Suite = Suite {
     file: simulation::CLUSTER,
     target: "cluster",
@@ -233,7 +232,7 @@ impl<'a> Runner<'a> {
             &[CLUSTER, UNIT_TESTS]
         } else if Some(self.chapter) == Chapter::new(3) {
             &[STORAGE]
-        } else if Some(self.chapter) == Chapter::parse("05b") {
+        } else if !self.chapter.required_stories().is_empty() {
             &[STORIES]
         } else {
             &[]
@@ -278,10 +277,11 @@ impl<'a> Runner<'a> {
                 Some(suite) if test == UNIT_TESTS.file && !simulates(suite)? => {
                     Outcome::Died(format!("your {} has no tests", simulation::FOLDER))
                 }
-                // Sitting 05a has a story too, which must not pass for those of three nodes.
-                Some(suite) if test == STORIES.file && !has_test(suite, LOST_LEADER)? => {
-                    Outcome::Died(format!("{test} has no story `{LOST_LEADER}`"))
-                }
+                // The stories of earlier pages must not pass for those of this one.
+                Some(suite) if test == STORIES.file => match self.missing_story(suite)? {
+                    Some(name) => Outcome::Died(format!("{test} has no story `{name}`")),
+                    None => run(suite, &[])?,
+                },
                 Some(suite) => run(suite, &[])?,
                 None if [STORAGE.file, STORIES.file].contains(&test) => {
                     Outcome::Died(format!("{test} is missing"))
@@ -295,6 +295,12 @@ impl<'a> Runner<'a> {
                 took,
             })
         })
+    }
+
+    fn missing_story(&self, program: &Path) -> Result<Option<&'static str>, Failure> {
+        let tests = claims::tests(program)?;
+        let mut required = self.chapter.required_stories().iter().copied();
+        Ok(required.find(|name| !tests.iter().any(|it| it.ends_with(name))))
     }
 
     fn run(
@@ -320,10 +326,6 @@ impl<'a> Runner<'a> {
 fn simulates(program: &Path) -> Result<bool, Failure> {
     let names = claims::tests(program)?;
     Ok(names.iter().any(|it| it.starts_with(simulation::PREFIX)))
-}
-
-fn has_test(program: &Path, name: &str) -> Result<bool, Failure> {
-    Ok(claims::tests(program)?.iter().any(|it| it.ends_with(name)))
 }
 
 fn errors(compiled: &Compiled) -> String {

@@ -142,6 +142,23 @@ fn sitting_05b_needs_the_stories_of_the_reader_and_chapter_05_does_not() {
 }
 
 #[test]
+fn the_stories_of_a_chapter_are_checked_only_under_their_own_name() {
+    let tiny = with_chapter("08");
+    let main = format!("#[cfg(test)] mod stories;\n{PROGRAM}");
+    tiny.write("mine/small/src/main.rs", &main);
+    for (second, code, said) in [
+        ("fn figure_8() {}", 0, "holds the stories in"),
+        ("fn figure_8() { panic!(\"gone\") }", 1, "gone"),
+        ("fn other() {}", 1, "has no story `figure_8`"),
+    ] {
+        let stories = format!("#[test] fn a_crashed_voter() {{}} #[test] {second}");
+        tiny.write("mine/small/src/stories.rs", &stories);
+        expect(&tiny, "test 08-stories", code, &[said]);
+    }
+    expect(&tiny, "test 08", 0, &["cargo exercise test 08-stories"]);
+}
+
+#[test]
 fn the_checks_of_a_last_sitting_run_only_if_it_is_named() {
     let tiny = with_chapter("15");
     let lesson = format!("{LESSON}#[path = \"checks/sitting.rs\"]\nmod sitting;");
