@@ -168,6 +168,7 @@ fn a_long_sleep() -> Result<()> {
     cluster.propose(1, 20)?;
     cluster.talk(&[1, 2])?;
     cluster.compact(1)?;
+    assert_eq!(cluster.describe(1)?, "t2 leader [snapshot to 6]");
 
     // Node 3 wakes up.
     cluster.tick(1)?;
