@@ -50,6 +50,9 @@ fn compaction_needs_a_snapshot() -> Result<()> {
     storage.create_snapshot(1, ConfState::of_voters([1]), vec![10])?;
     storage.compact(1)?;
     println!("Compact it after a snapshot: {}", draw::log(&storage)?);
-    assert_eq!(draw::log(&storage)?, "[2 t2 20]? [3 t2 30]?");
+    assert_eq!(
+        draw::log(&storage)?,
+        "[snapshot to 1] [2 t2 20]? [3 t2 30]?"
+    );
     Ok(())
 }

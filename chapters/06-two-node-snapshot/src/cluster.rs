@@ -36,11 +36,14 @@ impl Cluster {
         self.nodes.len() as NodeId
     }
 
+    /// Lets all nodes work, until none has anything to do.
+    pub fn settle(&mut self) -> Result<()> {
+        self.nodes.values_mut().try_for_each(Node::settle)
+    }
+
     /// Lets all nodes work, and then takes a message out of an inbox.
     pub fn next_message(&mut self) -> Result<Option<Message>> {
-        for node in self.nodes.values_mut() {
-            node.settle()?;
-        }
+        self.settle()?;
         Ok(self.inboxes.iter().find_map(|inbox| inbox.try_recv().ok()))
     }
 

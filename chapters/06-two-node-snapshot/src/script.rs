@@ -17,8 +17,7 @@ impl Cluster {
         for id in ALL {
             cluster.node(id)?.bootstrap(&ALL)?;
         }
-        // There is no message yet, but the nodes store their first entries.
-        cluster.next_message()?;
+        cluster.settle()?;
         Ok(cluster)
     }
 
@@ -58,7 +57,7 @@ impl Cluster {
 
     /// Returns a node's term, role and log, as in `t2 leader [4 t2 -]`.
     pub fn describe(&mut self, id: NodeId) -> Result<String> {
-        self.node(id)?.settle()?;
+        self.settle()?;
         let raft = self.node(id)?.raft();
         let (term, role, log) = (raft.term(), raft.role(), draw::log(raft.storage())?);
         Ok(format!("t{term} {role} {log}").trim_end().to_owned())
@@ -93,8 +92,8 @@ impl Cluster {
     /// Replaces the entries that a node has applied with a snapshot.
     pub fn compact(&mut self, id: NodeId) -> Result<()> {
         println!("Node {id} compacts its log.");
+        self.settle()?;
         let node = self.node(id)?;
-        node.settle()?;
         let applied = node.raft().status().applied;
         if applied >= node.raft().storage().first_index()? {
             node.compact(applied)?;

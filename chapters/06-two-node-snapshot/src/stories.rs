@@ -189,6 +189,10 @@ fn two_at_once() -> Result<()> {
     cluster.add_voter(1, 4)?;
     cluster.add_voter(1, 5)?;
     cluster.talk(&[1, 2, 3, 4, 5])?;
-    assert_ne!(cluster.describe(4)?, cluster.describe(5)?);
+    assert_eq!(cluster.describe(5)?, "t0 follower");
+
+    cluster.add_voter(1, 5)?;
+    cluster.talk(&[1, 2, 3, 4, 5])?;
+    assert_eq!(cluster.describe(5)?, cluster.describe(4)?);
     Ok(())
 }

@@ -13,9 +13,7 @@ impl Cluster {
         for &id in voters {
             self.node(id)?.bootstrap(voters)?;
         }
-        // There is no message yet, but the nodes store their first entries.
-        self.next_message()?;
-        Ok(())
+        self.settle()
     }
 
     /// Asks node `id` to make `newcomer` a voter, as an operator would.
@@ -61,10 +59,10 @@ impl Cluster {
     /// Prints the state machine of every node, and returns whether all are equal.
     /// They also differ while a node is merely behind.
     pub fn states_agree(&mut self) -> Result<bool> {
+        self.settle()?;
         let mut states = BTreeSet::new();
         for id in 1..=self.size() {
             let node = self.node(id)?;
-            node.settle()?;
             println!("Node {id} has {}.", node.state());
             states.insert(node.state().to_string());
         }

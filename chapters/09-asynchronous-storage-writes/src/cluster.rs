@@ -49,8 +49,8 @@ impl Cluster {
         self.nodes.len() as NodeId
     }
 
-    /// Lets all nodes work, and then takes a message out of an inbox.
-    pub fn next_message(&mut self) -> Result<Option<Message>> {
+    /// Lets all nodes work, until none has anything to do.
+    pub fn settle(&mut self) -> Result<()> {
         for (id, node) in &mut self.nodes {
             node.settle()?;
             while !self.stalled.contains(id)
@@ -61,6 +61,12 @@ impl Cluster {
                 node.settle()?;
             }
         }
+        Ok(())
+    }
+
+    /// Lets all nodes work, and then takes a message out of an inbox.
+    pub fn next_message(&mut self) -> Result<Option<Message>> {
+        self.settle()?;
         let mut next = self.inboxes.iter().find_map(|inbox| inbox.try_recv().ok());
         if let Some(message) = &mut next
             && let MessageBody::AppendEntries { entries, .. } = &mut message.body
@@ -92,7 +98,7 @@ impl Cluster {
         self.node(1)?.bootstrap(&[1])?;
         while self.node(1)?.raft().role() != Role::Leader {
             self.node(1)?.tick()?;
-            self.next_message()?;
+            self.settle()?;
         }
         Ok(())
     }

@@ -189,7 +189,11 @@ fn two_at_once() -> Result<()> {
     cluster.add_voter(1, 4)?;
     cluster.add_voter(1, 5)?;
     cluster.talk(&[1, 2, 3, 4, 5])?;
-    assert_ne!(cluster.describe(4)?, cluster.describe(5)?);
+    assert_eq!(cluster.describe(5)?, "t0 follower");
+
+    cluster.add_voter(1, 5)?;
+    cluster.talk(&[1, 2, 3, 4, 5])?;
+    assert_eq!(cluster.describe(5)?, cluster.describe(4)?);
     Ok(())
 }
 
@@ -274,6 +278,9 @@ fn a_busy_leader() -> Result<()> {
     cluster.stall_disks(&[1]);
     cluster.propose(1, 10)?;
     cluster.talk(&ALL)?;
+    cluster.tick(1)?;
+    cluster.talk(&ALL)?;
+    cluster.states_agree()?;
 
     // The disk catches up.
     cluster.stall_disks(&[]);

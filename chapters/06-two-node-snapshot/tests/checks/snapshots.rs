@@ -127,7 +127,7 @@ pub(crate) fn order<N: Subject>(compact: Compact<N>) {
 
 /// A lost snapshot is sent again.
 pub(crate) fn loss<N: Subject>(compact: Compact<N>) {
-    claim("06 Report whether the snapshot was delivered", || {
+    claim("06 A snapshot is lost", || {
         let (mut cluster, _lost) = newcomer(compact)?;
         cluster.run(1)?;
         cluster.expect(2, 1..=32, "Two heartbeats after its snapshot was lost")?;
