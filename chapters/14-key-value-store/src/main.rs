@@ -1,5 +1,6 @@
 //! The small store as a node of a cluster, with a shell on standard input.
 
+pub mod compaction;
 mod shell;
 pub mod store;
 

@@ -1,6 +1,8 @@
 //! Every change gets a revision.
 //! Watch one story with `cargo test -q --test story NAME -- --nocapture`.
 
+#[path = "../src/compaction.rs"]
+mod compaction;
 #[allow(dead_code, unreachable_pub)]
 #[path = "../src/store.rs"]
 mod store;

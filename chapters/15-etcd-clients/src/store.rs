@@ -1,10 +1,10 @@
 //! A key-value store in one map.
 
-use std::collections::BTreeMap;
-
 use bytes::Bytes;
 use raft_node::StateMachine;
 use serde::{Deserialize, Serialize};
+
+use crate::compaction::History;
 
 /// Something that the store can do.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -113,22 +113,19 @@ pub enum Refusal {
     Compacted,
 }
 
-/// The key whose `mod_revision` records the last compaction. Clients cannot use it.
-const COMPACTED: &[u8] = b"";
-
 /// Keys and their values.
 #[derive(Debug, PartialEq, Serialize, Deserialize)]
 pub struct Store {
     revision: Revision,
     /// The changes of each key, oldest first.
-    history: BTreeMap<Bytes, Vec<KeyValue>>,
+    history: History,
 }
 
 impl Default for Store {
     fn default() -> Self {
         Store {
             revision: 1,
-            history: BTreeMap::new(),
+            history: History::default(),
         }
     }
 }
@@ -170,17 +167,12 @@ impl Store {
             changes.shrink_to_fit();
             !changes.is_empty()
         });
-        let record = KeyValue {
-            mod_revision: revision,
-            ..KeyValue::default()
-        };
-        self.history.insert(COMPACTED.into(), vec![record]);
+        self.history.compacted = Some(revision);
     }
 
     /// The revision of the last compaction, or 0.
     pub fn compacted(&self) -> Revision {
-        let records = self.history.get(COMPACTED);
-        records.map_or(0, |records| records[0].mod_revision)
+        self.history.compacted.unwrap_or(0)
     }
 
     /// The current revision.
@@ -230,7 +222,6 @@ impl Store {
         self.history
             .range(keys.start.clone()..)
             .take_while(|(key, _)| keys.end.as_ref().is_none_or(|end| *key < end))
-            .filter(|(key, _)| *key != COMPACTED)
             .map(|(_, changes)| changes)
     }
 }
@@ -252,7 +243,7 @@ impl StateMachine for Store {
         let mut found = Vec::new();
         for operation in operations {
             match operation {
-                Operation::Put { key, .. } if key == COMPACTED => {}
+                Operation::Put { key, .. } if key.is_empty() => {}
                 Operation::Put { key, value } => self.put(key, value, next),
                 Operation::Delete(keys) => self.delete(&keys, next),
                 Operation::Get(keys) => found.extend(self.states(&keys, next)),

@@ -1,6 +1,8 @@
 //! etcd's requests reach the store, and a watch continues where a read ended.
 //! Watch one story with `cargo test -q --test story NAME -- --nocapture`.
 
+#[path = "../src/compaction.rs"]
+mod compaction;
 #[allow(unreachable_pub)]
 #[path = "../src/convert.rs"]
 mod convert;

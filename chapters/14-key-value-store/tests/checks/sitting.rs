@@ -120,9 +120,12 @@ fn a_forgotten_revision_stays_refused_even_after_a_snapshot() {
 #[test]
 fn a_client_cannot_forge_a_compaction() {
     claim("14b Refusing what is forgotten", || {
+        let mut nodes = SteppedCluster::<Store>::new(1)?;
+        nodes.propose(1, &put(b""))?;
+        nodes.settle()?;
         same(
-            "After a put of the empty key, `compacted()`",
-            after([put(b"")]).compacted(),
+            "After a put of the empty key and a snapshot, `compacted()`",
+            nodes.snapshot(1)?.compacted(),
             0,
         )
     });

@@ -1,4 +1,7 @@
 //! Translates between etcd's messages and the types of the store.
+#![allow(clippy::needless_pass_by_value, reason = "`status` is for `map_err`")]
+
+use std::mem::take;
 
 use bytes::Bytes;
 use raft_node::{Error, Node};
@@ -18,7 +21,6 @@ pub fn keys(start: Bytes, range_end: Bytes) -> Keys {
 }
 
 /// `Unavailable` invites a retry, so a write with an unknown outcome must not get it.
-#[allow(clippy::needless_pass_by_value, reason = "for `map_err`")]
 pub fn status(error: Error) -> Status {
     match error {
         Error::NotDone(_) => Status::unavailable(error.to_string()),
@@ -54,6 +56,44 @@ pub fn range_response(
         kvs: found.iter().map(key_value).collect(),
         more: false,
         count: count(found),
+    }
+}
+
+/// The options of a read that only shorten its answer.
+#[derive(Clone, Copy, Debug)]
+pub struct Limits {
+    /// 0 means no limit.
+    max_keys: usize,
+    keys_only: bool,
+    count_only: bool,
+}
+
+impl Limits {
+    /// Takes these options out of the request, and also a sort order that changes nothing.
+    pub fn take(request: &mut proto::RangeRequest) -> Self {
+        const ASCENDING: i32 = 1;
+        if request.sort_order == ASCENDING {
+            request.sort_order = 0;
+        }
+        Limits {
+            max_keys: usize::try_from(take(&mut request.limit)).unwrap_or(0),
+            keys_only: take(&mut request.keys_only),
+            count_only: take(&mut request.count_only),
+        }
+    }
+
+    /// Drops what the client does not want. `count` still includes every key in the range.
+    pub fn shorten(self, mut response: proto::RangeResponse) -> proto::RangeResponse {
+        if self.count_only {
+            response.kvs.clear();
+        } else if self.max_keys > 0 && self.max_keys < response.kvs.len() {
+            response.kvs.truncate(self.max_keys);
+            response.more = true;
+        }
+        if self.keys_only {
+            response.kvs.iter_mut().for_each(|kv| kv.value.clear());
+        }
+        response
     }
 }
 

@@ -34,13 +34,7 @@ impl Kv for KvService {
         let mut request = request.into_inner();
         let at = std::mem::take(&mut request.revision);
         let may_be_stale = std::mem::take(&mut request.serializable);
-        let limit = usize::try_from(std::mem::take(&mut request.limit)).unwrap_or(0);
-        let keys_only = std::mem::take(&mut request.keys_only);
-        let count_only = std::mem::take(&mut request.count_only);
-        // Order 1 is "ascending", which the keys are anyway.
-        if request.sort_order == 1 {
-            request.sort_order = 0;
-        }
+        let limits = convert::Limits::take(&mut request);
         let keys = requests::range(request)?;
         let read = move |store: &Store| {
             let now = store.revision();
@@ -53,17 +47,8 @@ impl Kv for KvService {
         };
         let (now, found) = result.map_err(convert::status)?;
         let found = found.map_err(convert::out_of_range)?;
-        let mut response = convert::range_response(&self.0, now, &found);
-        if count_only {
-            response.kvs.clear();
-        } else if limit > 0 && limit < found.len() {
-            response.kvs.truncate(limit);
-            response.more = true;
-        }
-        if keys_only {
-            response.kvs.iter_mut().for_each(|kv| kv.value.clear());
-        }
-        Ok(Response::new(response))
+        let response = convert::range_response(&self.0, now, &found);
+        Ok(Response::new(limits.shorten(response)))
     }
 
     async fn delete_range(

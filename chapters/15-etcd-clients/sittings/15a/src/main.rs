@@ -1,6 +1,8 @@
 //! The small store as a node of a cluster, with a shell on standard input.
 
+pub mod compaction;
 pub mod convert;
+pub mod keyboard;
 pub mod kv;
 pub mod requests;
 mod shell;
@@ -36,9 +38,8 @@ struct Options {
     /// The address for clients
     #[arg(long, default_value = "127.0.0.1:2379")]
     clients: std::net::SocketAddr,
-    /// Also read the commands below from standard input, and stop at its end
-    #[arg(long)]
-    shell: bool,
+    #[command(flatten)]
+    keyboard: keyboard::Keyboard,
 }
 
 #[tokio::main]
@@ -69,10 +70,7 @@ async fn run(options: Options) -> shell::Result<()> {
     node.joined().await?;
     writeln!(stdout(), "node {} at {}", node.id(), node.address())?;
     writeln!(stdout(), "clients at {address}")?;
-    tokio::select! {
-        result = shell::serve(&node), if options.shell => result?,
-        reason = node.stopped() => return Err(reason.into()),
-    }
+    options.keyboard.serve(&node).await?;
     node.stop().await;
     Ok(())
 }
