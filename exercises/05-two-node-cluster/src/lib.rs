@@ -1,7 +1,7 @@
 //! Exercises for chapter 5. `cargo exercise check 05` tells you where to begin.
 //!
-//! Each module but `stage` is a task. Its doc comment says what to do, and the tests in `tests/` check your
-//! answer.
+//! Each module but `stage` is a task. Its doc comment says what to do, and the tests in `tests/`
+//! check your answer.
 
 // The starter code has parameters and imports that are unused until you fill it in.
 #![allow(unused_imports, unused_variables)]

@@ -1,6 +1,6 @@
 //! Predict: who learns what, and when.
 //!
-//! There are two voters, as at the end of the chapter's output, and node 1 is the leader. Messages
+//! There are two voters, as at the end of page 05a's output, and node 1 is the leader. Messages
 //! are delivered by hand. The steps are:
 //!
 //! 1. Propose 40 to node 1, and then 50, before either node runs its loop. Then deliver messages

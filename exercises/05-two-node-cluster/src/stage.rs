@@ -3,8 +3,7 @@
 use std::collections::VecDeque;
 use std::ops::{Deref, DerefMut};
 
-use ch05_two_node_cluster::small::script::ALL;
-use ch05_two_node_cluster::small::{Result, cluster, words};
+use ch05_two_node_cluster::small::{Result, cluster, show, words};
 use raft_kernel::{Message, MessageBody, NodeId};
 
 /// Which log a voter takes to be the more up to date.
@@ -41,18 +40,32 @@ impl Cluster {
                 break;
             };
             if group.contains(&message.from) && group.contains(&message.to) {
-                self.deliver(message)?;
+                words::print(&message);
+                self.step(message)?;
             }
         }
-        for id in ALL {
+        for id in 1..=self.size() {
             println!("  node {id}: {}", self.describe(id)?);
         }
         Ok(())
     }
 
     /// Prints a message, and passes it to its receiver.
-    pub fn deliver(&mut self, mut message: Message) -> Result<()> {
-        words::print(&message);
+    pub fn deliver(&mut self, message: Message) -> Result<()> {
+        show::message(&message);
+        self.step(message)
+    }
+
+    /// Delivers messages until there are none left, and prints the result.
+    pub fn deliver_all(&mut self) -> Result<()> {
+        while let Some(message) = self.next_message()? {
+            self.deliver(message)?;
+        }
+        // No message is left, so this only prints the nodes.
+        self.nodes.deliver_all()
+    }
+
+    fn step(&mut self, mut message: Message) -> Result<()> {
         let receiver = self.nodes.node(message.to)?;
         if self.engine == Engine::LongerLogWins
             && let MessageBody::RequestVote { last_term, .. }

@@ -1,6 +1,6 @@
 //! Extend: keep what others still need.
 //!
-//! The chapter's `compact` discards every applied entry. A follower that missed a single message
+//! Your `Node::compact` discards every applied entry. A follower that missed a single message
 //! then needs a full snapshot. Here is a better rule:
 //!
 //! - The snapshot covers all applied entries, as before.
@@ -21,8 +21,8 @@
 //! skip that call if the index is below `self.storage.first_index()?`. Undo this before chapter 07,
 //! which compacts in the middle of a turn.
 //!
-//! To see the effect, end `by_hand` with a third node that joins, misses one command, and catches
-//! up after node 1 has compacted its log.
+//! To see the effect, run `a_long_sleep` with only its last assertion. Node 3 now gets the two
+//! entries instead of a snapshot.
 
 use raft_kernel::{Index, Status};
 

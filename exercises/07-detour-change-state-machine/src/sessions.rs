@@ -9,9 +9,10 @@
 //! not with the number of commands.
 //!
 //! When it works, put this file in place of your `state.rs`, and replace
-//! `ch07_detour_change_state_machine::small` with `super`. In `by_hand`, propose
-//! `&state::encode(&[1, 1, 100])` before the twelve numbers, and again after them. Node 2 gets the
-//! first in a snapshot, and both sums must be 178. Keep your old file for the next chapters.
+//! `ch07_detour_change_state_machine::small` with `super`. In `by_hand.rs`, propose
+//! `&super::state::encode(&[1, 1, 100])` before the twelve numbers, and again after them. In
+//! `cargo run`, node 2 gets the first in a snapshot, and both sums must be 178. Keep your old file
+//! for the next chapters.
 
 use std::collections::BTreeMap;
 use std::fmt;
