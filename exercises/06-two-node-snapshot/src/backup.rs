@@ -1,6 +1,8 @@
 //! Extend: a snapshot at any moment.
 //!
-//! In `compact`, the caller chooses the index, and the storage finds the term. Write a function
+//! **Skip this task**, unless your teacher has set it. The book no longer uses it.
+//!
+//! In `Node::compact`, the caller chooses the index, and the storage finds the term. Write code
 //! that needs neither a caller's help nor a write to the storage, as you would for a backup. A
 //! `Snapshot` has the fields `index`, `term`, `conf_state` and `data`. `.into()` turns a `Vec<u8>`
 //! into `data`.
@@ -10,9 +12,9 @@
 //! 03.
 //!
 //! When it works, copy this file into your `src`, add `pub mod backup;` to `main.rs`, and replace
-//! `ch06_two_node_snapshot::small` with `super`. At the end of `by_hand`, print
-//! `backup::backup(cluster.node(id)?)?` for both nodes. Node 2 has never seen the first entries. Do
-//! the snapshots differ?
+//! `ch06_two_node_snapshot::small` with `super`. At the end of `a_newcomer`, print
+//! `super::backup::backup(cluster.node(id)?)?` for both nodes. Node 2 has never seen the first
+//! entries. Do the snapshots differ?
 
 use ch06_two_node_snapshot::small::Result;
 use ch06_two_node_snapshot::small::node::Node;

@@ -4,9 +4,15 @@
 //! answer.
 
 // The starter code has parameters and imports that are unused until you fill it in.
-#![allow(unused_imports, unused_variables, clippy::unnecessary_wraps)]
+#![allow(
+    unused_imports,
+    unused_mut,
+    unused_variables,
+    clippy::unnecessary_wraps
+)]
 
-pub mod backup;
+pub mod backup; // The book no longer uses this task.
 pub mod cut;
 pub mod everything; // The book no longer uses this task.
 pub mod prediction;
+pub mod story;

@@ -8,5 +8,6 @@
 
 pub mod lock;
 pub mod once; // The book no longer uses this task.
-pub mod prediction;
+pub mod prediction; // The book no longer uses this task.
 pub mod sessions;
+pub mod story;

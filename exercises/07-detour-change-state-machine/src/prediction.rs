@@ -1,5 +1,7 @@
 //! Predict: two logs at two paces.
 //!
+//! **Skip this task**, unless your teacher has set it. The book no longer uses it.
+//!
 //! Nodes 1 and 2 bootstrap a cluster, and node 1 is its leader. At this point the log has three
 //! entries. Node 1 compacts its log after every 4 entries, node 2 after every 7. These steps
 //! follow:

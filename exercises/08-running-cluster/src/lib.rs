@@ -4,9 +4,15 @@
 //! `tests/` check your answer.
 
 // The starter code has parameters and imports that are unused until you fill it in.
-#![allow(unused_imports, unused_variables, clippy::unnecessary_wraps)]
+#![allow(
+    unused_imports,
+    unused_mut,
+    unused_variables,
+    clippy::unnecessary_wraps
+)]
 
 pub mod cluster;
 pub mod prediction;
-pub mod two_leaders;
+pub mod story;
+pub mod two_leaders; // The book no longer uses this task.
 pub mod votes;

@@ -3,9 +3,10 @@
 //! Each module is a task. Its doc comment says what to do, and `tests` checks its claims.
 
 // A starter has parameters and imports that only the solution uses.
-#![allow(unused_imports, unused_variables)]
+#![allow(unused_imports, unused_mut, unused_variables)]
 
 pub mod append_thread; // The book no longer uses this task.
-pub mod lost;
+pub mod lost; // The book no longer uses this task.
 pub mod prediction;
+pub mod story;
 pub mod syncing;

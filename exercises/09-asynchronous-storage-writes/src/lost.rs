@@ -1,5 +1,7 @@
 //! Break: lose a command that was acknowledged.
 //!
+//! **Skip this task**, unless your teacher has set it. The book no longer uses it.
+//!
 //! Somebody has made the chapter's nodes faster: they send the messages in `ready.append` at once,
 //! without waiting for the write. This works well for a long time. Show what is wrong with it. Find
 //! a sequence of steps in which a client is told that its command was applied, and the cluster then

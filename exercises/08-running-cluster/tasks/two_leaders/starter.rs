@@ -1,5 +1,7 @@
 //! Break: two leaders in one term.
 //!
+//! **Skip this task**, unless your teacher has set it. The book no longer uses it.
+//!
 //! A voter stores its vote before it responds. Why? Here are three nodes that store everything
 //! else, but forget their vote when they restart. You control their clocks and their network, and
 //! you can restart them. Show what can happen:
