@@ -91,11 +91,11 @@ impl Cluster {
 
     /// Replaces the entries that a node has applied with a snapshot.
     pub fn compact(&mut self, id: NodeId) -> Result<()> {
-        println!("Node {id} compacts its log.");
         self.settle()?;
         let node = self.node(id)?;
         let applied = node.raft().status().applied;
         if applied >= node.raft().storage().first_index()? {
+            println!("Node {id} compacts its log.");
             node.compact(applied)?;
         }
         Ok(())
