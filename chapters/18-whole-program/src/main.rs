@@ -2,10 +2,12 @@
 
 pub mod cli;
 pub mod client;
+pub mod connections;
 pub mod contents;
 pub mod directory;
 pub mod disk;
 pub mod inspect;
+pub mod label;
 pub mod log;
 pub mod membership;
 pub mod node;
@@ -30,7 +32,7 @@ use sim::system;
 /// A result. Most errors are only ever printed, so their type does not matter.
 pub type Result<T, E = Box<dyn std::error::Error + Send + Sync>> = std::result::Result<T, E>;
 
-/// Runs the command that the arguments name.
+/// Runs the program.
 #[tokio::main]
 async fn main() -> ExitCode {
     cli::run().await.unwrap_or_else(|error| {

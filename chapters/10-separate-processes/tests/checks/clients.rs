@@ -259,7 +259,7 @@ pub(crate) fn serving() {
 
 /// A follower that was suspended does not make up for the ticks that it has missed.
 pub(crate) fn pauses() {
-    claim("10b Make it fail", || {
+    claim("10b Run it", || {
         serve("A node does not answer its leader.", async |address| {
             lesson_tokio::keep(&[Unchanged::Timeouts]);
             exchange_heartbeats(&mut wire::connect(address).await?, 1).await?;

@@ -11,7 +11,7 @@ use lesson_tokio::Unchanged;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
-use crate::clients::ask;
+use crate::joining;
 use crate::network_node::{Tested, address, frame};
 use crate::program::peers::Peers;
 use crate::program::protocol::{Frame, Member, Request, Response};
@@ -29,17 +29,9 @@ pub(crate) fn member(id: NodeId) -> Member {
 
 /// A node that has lost its data is not admitted under its old id.
 pub(crate) fn amnesia() {
-    claim("10d A node that has lost its log", || {
-        let restarted = Member {
-            incarnation: 8,
-            ..member(2)
-        };
-        let response = ask(&mut Cluster::new(2)?, 1, Request::Join(restarted))?;
-        ensure!(
-            matches!(response, Response::Refused(_)),
-            "A node with another incarnation must be refused, but gets {response:?}."
-        );
-        Ok(())
+    joining::amnesia(Member {
+        incarnation: 8,
+        ..member(2)
     });
 }
 
@@ -57,10 +49,10 @@ pub(crate) fn invalid_frames() {
             "`decode` believes a length of 2 MiB inside a value."
         );
         Tested::new(1)?;
-        ensure!(
-            watch::max_message_bytes() <= 1 << 19,
-            "`max_message_bytes` must stay far below the limit of a frame."
-        );
+        if watch::max_message_bytes() > 1 << 19 {
+            let why = "`max_message_bytes` must stay far below the limit of a frame.";
+            lesson::violation("10a Values as bytes", why);
+        }
         for (bytes, what) in [
             (framed(large.as_bytes())?[..4].to_vec(), "a length of 2 MiB"),
             (framed(&[9; 4])?, "a frame that it cannot decode"),
@@ -102,12 +94,21 @@ pub(crate) fn idle_connections() {
                     let mut idle = TcpStream::connect(address).await?;
                     tokio::select! {
                         read = idle.read_u8() => ensure!(read.is_err(), "A node writes to an idle connection."),
-                        _ = peer.read_u8() => Err("A peer should get much longer to speak than a client.")?,
+                        _ = peer.read_u8() => Err("A peer should get much longer to speak than a client. Does `receive` call `mark_as_peer`?")?,
                     }
                 }
                 Ok(())
             },
         )?;
+        // Both ends of 256 connections are more open files than macOS allows by default.
+        if cfg!(target_os = "macos") {
+            eprintln!("skipped: the limit on connections, because it needs 512 open files");
+        } else {
+            connection_limit()?;
+        }
+        late_answers()
+    });
+    claim("10a A connection for each peer", || {
         run(
             "`deliver` waits forever for a peer that reads nothing.",
             async |listener| {
@@ -126,14 +127,7 @@ pub(crate) fn idle_connections() {
                     .await
                     .map(drop)
             },
-        )?;
-        // Both ends of 256 connections are more open files than macOS allows by default.
-        if cfg!(target_os = "macos") {
-            eprintln!("skipped: the limit on connections, because it needs 512 open files");
-        } else {
-            connection_limit()?;
-        }
-        late_answers()
+        )
     });
 }
 

@@ -45,6 +45,18 @@ pub(crate) fn admission() {
     });
 }
 
+/// Node 2 is refused when it returns as `restarted`, with another incarnation.
+pub(crate) fn amnesia(restarted: Member) {
+    claim("10c Who may join", || {
+        let response = ask(&mut Cluster::new(2)?, 1, Request::Join(restarted))?;
+        ensure!(
+            matches!(response, Response::Refused(_)),
+            "A node with another incarnation must be refused, but gets {response:?}."
+        );
+        Ok(())
+    });
+}
+
 /// An address in the log counts for more than one that a message claims.
 pub(crate) fn return_addresses() {
     claim("10c A return address", || {

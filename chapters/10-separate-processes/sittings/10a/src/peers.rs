@@ -2,11 +2,13 @@
 
 use std::collections::HashMap;
 use std::net::SocketAddr;
+use std::time::Duration;
 
 use raft_kernel::Message;
 use tokio::net::TcpStream;
 use tokio::sync::mpsc;
 
+use super::report::complain;
 use super::{Result, wire};
 
 /// What travels on a connection.
@@ -14,6 +16,8 @@ type Frame = Message;
 
 /// The number of frames that can wait for one peer.
 const QUEUE: usize = 1024;
+/// The time allowed for connecting to a peer and writing one frame.
+const SEND_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// A queue and a task for each address that this node has sent to.
 #[derive(Default)]
@@ -37,10 +41,14 @@ async fn deliver(to: SocketAddr, mut frames: mpsc::Receiver<Frame>) {
     let mut connection = None;
     while let Some(frame) = frames.recv().await {
         let sending = send_on(connection.take(), to, &frame);
-        match sending.await {
+        let in_time = tokio::time::timeout(SEND_TIMEOUT, sending).await;
+        match in_time.unwrap_or_else(|_| Err("it does not respond".into())) {
             Ok(stream) => connection = Some(stream),
-            // The waiting frames are out of date by now. The engine repeats what still matters.
-            _ => while frames.try_recv().is_ok() {},
+            Err(error) => {
+                complain(format!("cannot send to {to}: {error}"));
+                // The waiting frames are out of date. The engine repeats what still matters.
+                while frames.try_recv().is_ok() {}
+            }
         }
     }
 }

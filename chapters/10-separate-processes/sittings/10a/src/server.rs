@@ -3,12 +3,14 @@
 use std::time::Duration;
 
 use raft_kernel::Message;
-use tokio::net::{TcpListener, TcpStream};
+use tokio::net::TcpListener;
 use tokio::sync::mpsc;
-use tokio::time::{interval, sleep};
+use tokio::time::interval;
 
+use super::Result;
+use super::connections::{Connection, accept};
 use super::node::Node;
-use super::{Result, wire};
+use super::report::say;
 
 const TICK: Duration = Duration::from_millis(100);
 /// The number of inputs that can wait for the event loop.
@@ -19,7 +21,7 @@ type Input = Message;
 /// The event loop. It returns only if the node cannot continue.
 pub async fn run(mut node: Node, listener: TcpListener) -> Result<()> {
     let (inbox, mut inputs) = mpsc::channel(INBOX);
-    tokio::spawn(accept(listener, inbox));
+    tokio::spawn(accept(listener, move |new| receive(new, inbox.clone())));
     let mut clock = interval(TICK);
     let mut batch = Vec::new();
     let mut shown = String::new();
@@ -27,7 +29,7 @@ pub async fn run(mut node: Node, listener: TcpListener) -> Result<()> {
         node.settle()?;
         if node.status() != shown {
             shown = node.status();
-            println!("{shown}");
+            say(shown.clone());
         }
         tokio::select! {
             _ = clock.tick() => node.tick()?,
@@ -39,24 +41,11 @@ pub async fn run(mut node: Node, listener: TcpListener) -> Result<()> {
     }
 }
 
-async fn accept(listener: TcpListener, inbox: mpsc::Sender<Input>) {
-    loop {
-        match listener.accept().await {
-            Ok((stream, _)) => {
-                tokio::spawn(receive(stream, inbox.clone()));
-            }
-            Err(error) => {
-                eprintln!("cannot accept a connection: {error}");
-                sleep(TICK).await;
-            }
-        }
-    }
-}
-
 /// Passes frames to the event loop. Any error closes this connection, and affects nothing else.
-async fn receive(mut stream: TcpStream, inbox: mpsc::Sender<Input>) -> Result<()> {
+async fn receive(mut connection: Connection, inbox: mpsc::Sender<Input>) -> Result<()> {
     loop {
-        let message = wire::read_frame(&mut stream).await?;
+        let message = connection.read().await?;
+        connection.mark_as_peer();
         inbox.send(message).await?;
     }
 }

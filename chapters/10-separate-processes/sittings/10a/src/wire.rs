@@ -9,15 +9,21 @@ use tokio::net::TcpStream;
 
 use super::Result;
 
-/// Encodes a value.
+/// The maximum size of an encoded value.
+const MAX_BYTES: usize = 1 << 20;
+
+/// Encodes a value. Fails if [`decode`] would refuse it as too large.
 pub fn encode(value: &impl Serialize) -> Result<Vec<u8>> {
     let bytes = bincode::serde::encode_to_vec(value, bincode::config::legacy())?;
+    if bytes.len() > MAX_BYTES {
+        return Err(format!("a value of {} bytes is too large", bytes.len()).into());
+    }
     Ok(bytes)
 }
 
-/// Decodes a value.
+/// Decodes a value. The limit also applies to the lengths inside it.
 pub fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Result<T> {
-    let format = bincode::config::legacy();
+    let format = bincode::config::legacy().with_limit::<MAX_BYTES>();
     let (value, _length) = bincode::serde::decode_from_slice(bytes, format)
         .map_err(|_| "cannot decode a value; was it written by a different program?")?;
     Ok(value)
@@ -40,6 +46,9 @@ pub async fn write_frame(stream: &mut TcpStream, value: &impl Serialize) -> Resu
 /// Waits for the next frame, and decodes it.
 pub async fn read_frame<T: DeserializeOwned>(stream: &mut TcpStream) -> Result<T> {
     let length = usize::try_from(stream.read_u32_le().await?)?;
+    if length > MAX_BYTES {
+        return Err(format!("a frame of {length} bytes is too large").into());
+    }
     let mut bytes = vec![0; length];
     stream.read_exact(&mut bytes).await?;
     decode(&bytes)

@@ -52,6 +52,8 @@ impl Node {
         let config = Config {
             seed: rand::random(),
             forward_proposals: false,
+            // Far below the limit of a frame.
+            max_message_bytes: 64 << 10,
             ..Config::new(id)
         };
         Ok(Node {

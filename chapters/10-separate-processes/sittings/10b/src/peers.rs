@@ -2,6 +2,7 @@
 
 use std::collections::HashMap;
 use std::net::SocketAddr;
+use std::time::Duration;
 
 use tokio::net::TcpStream;
 use tokio::sync::mpsc;
@@ -12,6 +13,8 @@ use super::{Result, wire};
 
 /// The number of frames that can wait for one peer.
 const QUEUE: usize = 1024;
+/// The time allowed for connecting to a peer and writing one frame.
+const SEND_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// A queue and a task for each address that this node has sent to.
 #[derive(Default)]
@@ -35,7 +38,8 @@ async fn deliver(to: SocketAddr, mut frames: mpsc::Receiver<Frame>) {
     let mut connection = None;
     while let Some(frame) = frames.recv().await {
         let sending = send_on(connection.take(), to, &frame);
-        match sending.await {
+        let in_time = tokio::time::timeout(SEND_TIMEOUT, sending).await;
+        match in_time.unwrap_or_else(|_| Err("it does not respond".into())) {
             Ok(stream) => connection = Some(stream),
             Err(error) => {
                 complain(format!("cannot send to {to}: {error}"));

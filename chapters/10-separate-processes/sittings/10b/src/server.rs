@@ -3,14 +3,15 @@
 use std::time::Duration;
 
 use raft_kernel::Message;
-use tokio::net::{TcpListener, TcpStream};
+use tokio::net::TcpListener;
 use tokio::sync::{mpsc, oneshot};
-use tokio::time::{MissedTickBehavior, interval, sleep};
+use tokio::time::{MissedTickBehavior, interval};
 
+use super::Result;
+use super::connections::{Connection, accept};
 use super::node::{Node, Reply};
 use super::protocol::{Frame, Request};
-use super::report::{complain, say};
-use super::{Result, wire};
+use super::report::say;
 
 const TICK: Duration = Duration::from_millis(100);
 /// The number of inputs that can wait for the event loop.
@@ -24,7 +25,7 @@ enum Input {
 /// The event loop. It returns only if the node cannot continue.
 pub async fn run(mut node: Node, listener: TcpListener) -> Result<()> {
     let (inbox, mut inputs) = mpsc::channel(INBOX);
-    tokio::spawn(accept(listener, inbox));
+    tokio::spawn(accept(listener, move |new| receive(new, inbox.clone())));
     let mut clock = interval(TICK);
     // A burst of missed ticks would start an election after every pause.
     clock.set_missed_tick_behavior(MissedTickBehavior::Delay);
@@ -49,41 +50,18 @@ pub async fn run(mut node: Node, listener: TcpListener) -> Result<()> {
     }
 }
 
-async fn accept(listener: TcpListener, inbox: mpsc::Sender<Input>) {
-    loop {
-        match listener.accept().await {
-            Ok((stream, _)) => {
-                tokio::spawn(serve(stream, inbox.clone()));
-            }
-            Err(error) => {
-                complain(format!("cannot accept a connection: {error}"));
-                sleep(TICK).await;
-            }
-        }
-    }
-}
-
-async fn serve(stream: TcpStream, inbox: mpsc::Sender<Input>) {
-    // An I/O error only means that the other side has gone, as every client does in the end.
-    if let Err(error) = receive(stream, inbox).await
-        && !error.is::<std::io::Error>()
-    {
-        complain(format!("closed a connection: {error}"));
-    }
-}
-
 /// Passes frames to the event loop. Any error closes this connection, and affects nothing else.
-async fn receive(mut stream: TcpStream, inbox: mpsc::Sender<Input>) -> Result<()> {
+async fn receive(mut connection: Connection, inbox: mpsc::Sender<Input>) -> Result<()> {
     loop {
-        match wire::read_frame(&mut stream).await? {
+        match connection.read().await? {
             Frame::Raft(message) => {
+                connection.mark_as_peer();
                 inbox.send(Input::Message(message)).await?;
             }
             Frame::Client(request) => {
                 let (reply, response) = oneshot::channel();
                 inbox.send(Input::Request(request, reply)).await?;
-                let response = response.await?;
-                wire::write_frame(&mut stream, &response).await?;
+                connection.answer(response).await?;
             }
         }
     }

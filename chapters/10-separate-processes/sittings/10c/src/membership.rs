@@ -22,7 +22,9 @@ pub fn admit(member: &Member, state: &State) -> Result<Decision> {
     let mut voters = state.admitted.values();
     let owner = voters.find(|voter| voter.address == address);
     Ok(match (state.admitted.get(&id), owner) {
-        (Some(known), _) if known != member => refuse(format!("id {id} is taken")),
+        (Some(known), _) if known != member => refuse(format!(
+            "id {id} is taken; a node that has lost its data needs an id that was never used"
+        )),
         (Some(_), _) => Decision::Answer(Response::Done(format!("node {id} is a member"))),
         // The new node would receive the messages for the old one.
         (_, Some(owner)) => refuse(format!("{address} still belongs to node {}", owner.id)),

@@ -45,4 +45,6 @@ pub struct Member {
     pub id: NodeId,
     /// Where the node listens.
     pub address: SocketAddr,
+    /// A random number, chosen when the node starts without any data.
+    pub incarnation: u64,
 }

@@ -58,7 +58,11 @@ async fn listen(id: NodeId, address: SocketAddr) -> Result<(Member, TcpListener)
     let process = std::process::id();
     let line = format!("node {id} listens on {address}, in process {process}");
     report::print(&line);
-    let member = Member { id, address };
+    let member = Member {
+        id,
+        address,
+        incarnation: rand::random(),
+    };
     Ok((member, listener))
 }
 

@@ -34,8 +34,14 @@ use program::protocol::Member;
 const PROGRAM: Program = Program(env!("CARGO_BIN_EXE_ch10c-small"));
 
 fn member(id: NodeId) -> Member {
+    incarnation_of(id, 7)
+}
+
+/// Goes through JSON, because a crate from an earlier release has no incarnation at this point.
+fn incarnation_of(id: NodeId, incarnation: u64) -> Member {
     let address = network_node::address(id);
-    Member { id, address }
+    let fields = serde_json::json!({ "id": id, "address": address, "incarnation": incarnation });
+    serde_json::from_value(fields).expect("`Member` should have the fields that the page shows")
 }
 
 #[test]
@@ -43,6 +49,10 @@ fn a_join_can_be_repeated_but_no_id_or_address_is_shared() {
     prerequisites();
     clients::results();
     joining::admission();
+    let restarted = incarnation_of(2, 8);
+    if restarted != member(2) {
+        joining::amnesia(restarted);
+    }
     joining::return_addresses();
     joining::unanswered_joins(&["join", &harness::free_address()]);
 }

@@ -2,6 +2,7 @@
 
 pub mod cli;
 pub mod client;
+pub mod connections;
 pub mod contents;
 pub mod directory;
 pub mod disk;
@@ -21,7 +22,7 @@ use std::process::ExitCode;
 /// A result. Most errors are only ever printed, so their type does not matter.
 pub type Result<T, E = Box<dyn std::error::Error + Send + Sync>> = std::result::Result<T, E>;
 
-/// Runs the command that the arguments name.
+/// Runs the program.
 #[tokio::main]
 pub async fn main() -> ExitCode {
     cli::run().await.unwrap_or_else(|error| {

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use tokio::time::{Instant, sleep, timeout};
 
-use super::protocol::{Frame, Request, Response};
+use super::protocol::{ClusterId, Frame, Request, Response};
 use super::wire;
 
 /// The time allowed for connecting, and again for the response.
@@ -16,11 +16,20 @@ const RETRY_DELAY: Duration = Duration::from_millis(50);
 
 /// Asks one node once. Returns `None` if it may have received the request, but did not answer.
 pub async fn exchange(address: SocketAddr, request: Request) -> Option<Response> {
+    exchange_in(None, address, request).await
+}
+
+/// Like [`exchange`], but a node that is not in `cluster` refuses the request.
+async fn exchange_in(
+    cluster: Option<ClusterId>,
+    address: SocketAddr,
+    request: Request,
+) -> Option<Response> {
     let Ok(Ok(mut stream)) = timeout(TIMEOUT, wire::connect(address)).await else {
         return Some(Response::Retry(format!("cannot connect to {address}")));
     };
     let response = async {
-        wire::write_frame(&mut stream, &Frame::Client(request)).await?;
+        wire::write_frame(&mut stream, &(Frame::Client(request), cluster)).await?;
         wire::read_frame(&mut stream).await
     };
     timeout(TIMEOUT, response).await.ok()?.ok()
@@ -39,16 +48,20 @@ pub enum Outcome {
 
 /// Sends a request to the node at `first`, and follows its redirects to the leader.
 pub async fn ask(first: SocketAddr, request: Request) -> Outcome {
-    let outcome = try_ask(first, request).await;
+    let outcome = try_ask(None, first, request).await;
     outcome.unwrap_or_else(Outcome::Failed)
 }
 
 /// Like [`ask`], but running out of time is an error, so `Failed` is always a refusal.
-pub async fn try_ask(first: SocketAddr, request: Request) -> Result<Outcome, String> {
+pub async fn try_ask(
+    cluster: Option<ClusterId>,
+    first: SocketAddr,
+    request: Request,
+) -> Result<Outcome, String> {
     let deadline = Instant::now() + RETRY_FOR;
     let (mut address, mut reason) = (first, "no node is the leader".to_owned());
     while Instant::now() < deadline {
-        match exchange(address, request).await {
+        match exchange_in(cluster, address, request).await {
             Some(Response::Done(result)) => return Ok(Outcome::Done(result)),
             Some(Response::Refused(why)) => return Ok(Outcome::Failed(why)),
             Some(Response::Redirect(leader)) => address = leader,

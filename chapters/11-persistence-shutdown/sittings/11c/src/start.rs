@@ -10,7 +10,7 @@ use tokio::net::TcpListener;
 use super::client::{self, Outcome};
 use super::disk::Disk;
 use super::node::Node;
-use super::protocol::{Member, Request};
+use super::protocol::{ClusterId, Member, Request};
 use super::{Result, report, server};
 
 const REFUSED: &str = "The cluster has refused this node, so delete its directory.";
@@ -71,7 +71,7 @@ pub async fn run(start: Start) -> Result<()> {
             let (member, listener) = listen(id, address).await?;
             // Store the incarnation before the cluster learns it.
             let disk = Disk::create(&directory, member)?;
-            join(member, via, REFUSED).await?;
+            join(None, member, via, REFUSED).await?;
             server::run(Node::new(disk)?, listener).await
         }
         Start::Restart { directory, via } => {
@@ -79,8 +79,8 @@ pub async fn run(start: Start) -> Result<()> {
             let (_, listener) = listen(disk.member.id, disk.member.address).await?;
             let was_admitted = disk.storage.last_index()? > 0;
             match via {
-                Some(via) if was_admitted => join(disk.member, via, KEEP).await?,
-                Some(via) => join(disk.member, via, CHECK_VIA).await?,
+                Some(via) if was_admitted => return rejoin(disk, listener, via).await,
+                Some(via) => join(None, disk.member, via, CHECK_VIA).await?,
                 None if was_admitted => {}
                 None if disk.member.id == 1 => return Err(NOT_FOUNDED.into()),
                 None => return Err(NOT_ADMITTED.into()),
@@ -108,9 +108,14 @@ async fn listen(id: NodeId, address: SocketAddr) -> Result<(Member, TcpListener)
 }
 
 /// Asks to be admitted. This request can be repeated even after an unknown outcome.
-async fn join(member: Member, via: SocketAddr, advice: &str) -> Result<()> {
+async fn join(
+    cluster: Option<ClusterId>,
+    member: Member,
+    via: SocketAddr,
+    advice: &str,
+) -> Result<()> {
     loop {
-        match client::try_ask(via, Request::Join(member)).await {
+        match client::try_ask(cluster, via, Request::Join(member)).await {
             Ok(Outcome::Done(result)) => {
                 report::print(&format!("joined: {result}"));
                 return Ok(());
@@ -121,4 +126,20 @@ async fn join(member: Member, via: SocketAddr, advice: &str) -> Result<()> {
         }
         tokio::time::sleep(Duration::from_secs(1)).await;
     }
+}
+
+/// Runs a node that has been a member, and meanwhile asks to be admitted again.
+async fn rejoin(disk: Disk, listener: TcpListener, via: SocketAddr) -> Result<()> {
+    let member = disk.member;
+    let mut node = Node::new(disk)?;
+    // The replay tells the node which cluster it belongs to.
+    node.settle()?;
+    let cluster = node.cluster();
+    tokio::spawn(async move {
+        // A failure does not stop the node, which may still be a member.
+        if let Err(error) = join(cluster, member, via, KEEP).await {
+            eprintln!("{error}\nThe node keeps running. Stop it before you try again.");
+        }
+    });
+    server::run(node, listener).await
 }
