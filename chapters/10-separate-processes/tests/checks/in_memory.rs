@@ -36,7 +36,7 @@ pub(crate) fn failover() -> (String, [Process; 2]) {
         let two = PROGRAM.join(&["join", "127.0.0.1:0", "--id", "2", "--via", &one.address]);
         if two.address.ends_with(":0") {
             let why = "After listening on port 0, a node must announce the port that it got.";
-            violation("10c A cluster of one", why);
+            violation("10c Two ways to start", why);
         }
         let three = PROGRAM.join(&["join", &free_address(), "--id", "3", "--via", &two.address]);
         let sum = PROGRAM.sum_after(&three, 5);

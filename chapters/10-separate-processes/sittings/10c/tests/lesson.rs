@@ -10,6 +10,8 @@ extern crate lesson_tokio as tokio;
 mod program;
 
 // A call such as `replication::…` leads to one of these files, which has its scenario.
+#[path = "../../../tests/checks/any_member.rs"]
+mod any_member;
 #[path = "../../../tests/checks/clients.rs"]
 mod clients;
 #[path = "../../../tests/checks/in_memory.rs"]
@@ -34,14 +36,7 @@ use program::protocol::Member;
 const PROGRAM: Program = Program(env!("CARGO_BIN_EXE_ch10c-small"));
 
 fn member(id: NodeId) -> Member {
-    incarnation_of(id, 7)
-}
-
-/// Goes through JSON, because a crate from an earlier release has no incarnation at this point.
-fn incarnation_of(id: NodeId, incarnation: u64) -> Member {
-    let address = network_node::address(id);
-    let fields = serde_json::json!({ "id": id, "address": address, "incarnation": incarnation });
-    serde_json::from_value(fields).expect("`Member` should have the fields that the page shows")
+    any_member::new(id, 7)
 }
 
 #[test]
@@ -49,7 +44,7 @@ fn a_join_can_be_repeated_but_no_id_or_address_is_shared() {
     prerequisites();
     clients::results();
     joining::admission();
-    let restarted = incarnation_of(2, 8);
+    let restarted = any_member::new(2, 8);
     if restarted != member(2) {
         joining::amnesia(restarted);
     }
