@@ -10,6 +10,8 @@ extern crate lesson_tokio as tokio;
 mod program;
 
 // A call such as `replication::…` leads to one of these files, which has its scenario.
+#[path = "../../../tests/checks/any_member.rs"]
+mod any_member;
 #[path = "../../../tests/checks/clients.rs"]
 mod clients;
 #[path = "../../../tests/checks/in_memory.rs"]
@@ -34,8 +36,7 @@ use program::protocol::Member;
 const PROGRAM: Program = Program(env!("CARGO_BIN_EXE_ch10c-small"));
 
 fn member(id: NodeId) -> Member {
-    let address = network_node::address(id);
-    Member { id, address }
+    any_member::new(id, 7)
 }
 
 #[test]
@@ -43,6 +44,10 @@ fn a_join_can_be_repeated_but_no_id_or_address_is_shared() {
     prerequisites();
     clients::results();
     joining::admission();
+    let restarted = any_member::new(2, 8);
+    if restarted != member(2) {
+        joining::amnesia(restarted);
+    }
     joining::return_addresses();
     joining::unanswered_joins(&["join", &harness::free_address()]);
 }
