@@ -15,6 +15,8 @@ mod channel_node;
 mod replication;
 #[path = "checks/snapshots.rs"]
 mod snapshots;
+#[path = "checks/verbs.rs"]
+mod verbs;
 
 use channel_node::{Tested, prints_numbers};
 use lesson::processes::Program;

@@ -31,7 +31,7 @@ impl Cluster {
         })
     }
 
-    /// From now on, a message has room for only one entry.
+    /// From now on, a message has room for only one entry. Catching up may take several ticks.
     pub fn one_entry_per_message(&mut self) {
         self.max_entries = 1;
     }

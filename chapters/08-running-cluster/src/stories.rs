@@ -244,6 +244,7 @@ fn figure_8() -> Result<()> {
     let mut cluster = Cluster::led_by_node_1()?;
     cluster.propose(1, 10)?;
     cluster.crash(1)?;
+    assert_eq!(cluster.describe(1)?, "t2 follower [4 t2 -] [5 t2 10]?");
     cluster.time_out(2)?;
     cluster.talk(&[])?;
 

@@ -24,8 +24,8 @@ impl Cluster {
     /// Runs only this node's clock, until its timer expires.
     pub fn time_out(&mut self, id: NodeId) -> Result<()> {
         println!("Node {id} times out.");
+        self.settle()?;
         let node = self.node(id)?;
-        node.settle()?;
         for _ in 0..20 {
             if !node.raft().has_ready() {
                 node.tick()?;

@@ -28,6 +28,8 @@ const CHECKS: &str = "checks";
 /// Declares the checks that run only if a sitting is named, such as `15b`. Crates that were typed
 /// from an earlier release lack what they test, and must still pass as chapter `15`.
 const SITTING_CHECKS: &str = "mod sitting;";
+/// Declares the checks that run only under a name such as `06-stories`, for the same reason.
+const VERB_CHECKS: &str = "mod verbs;";
 /// The folder with the adapted sources.
 pub(super) const ADAPTED: &str = "adapted-src";
 /// Later errors of the compiler often follow from the first ones.
@@ -185,6 +187,9 @@ impl<'a> Runner<'a> {
         let mut adapted = lesson.replace("\"../src/", &format!("\"../{ADAPTED}/"));
         if self.chapter.last_sitting().is_some() {
             adapted = adapted.replace(SITTING_CHECKS, &format!("#[cfg(any())] {SITTING_CHECKS}"));
+        }
+        if self.chapter.required_stories().is_empty() {
+            adapted = adapted.replace(VERB_CHECKS, &format!("#[cfg(any())] {VERB_CHECKS}"));
         }
         let paths = lesson.split("#[path = \"").skip(1);
         let folders = paths.filter_map(|it| Some(it.split('"').next()?.rsplit_once('/')?.0));

@@ -155,6 +155,11 @@ fn the_stories_of_a_chapter_are_checked_only_under_their_own_name() {
         tiny.write("mine/small/src/stories.rs", &stories);
         expect(&tiny, "test 08-stories", code, &[said]);
     }
+    let lesson = format!("{LESSON}#[path = \"checks/verbs.rs\"]\nmod verbs;");
+    tiny.write("chapters/08-tiny/tests/lesson.rs", &lesson);
+    let check = "#[test] fn it_crashes() { panic!(\"no crash\") }";
+    tiny.write("chapters/08-tiny/tests/checks/verbs.rs", check);
+    expect(&tiny, "test 08-stories", 1, &["no crash"]);
     expect(&tiny, "test 08", 0, &["cargo exercise test 08-stories"]);
 }
 
