@@ -4,7 +4,7 @@ use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use raft_kernel::NodeId;
+use raft_kernel::{NodeId, Storage};
 use tokio::net::TcpListener;
 
 use super::client::{self, Outcome};
@@ -12,6 +12,9 @@ use super::disk::Disk;
 use super::node::Node;
 use super::protocol::{Member, Request};
 use super::{Result, report, server};
+
+const NOT_FOUNDED: &str = "this node has never stored an entry; delete its directory";
+const NOT_ADMITTED: &str = "this node may never have been admitted; pass --via to ask again";
 
 /// The commands that run a node.
 #[derive(clap::Subcommand)]
@@ -40,6 +43,9 @@ pub enum Start {
     Restart {
         /// The node's directory
         directory: PathBuf,
+        /// If `join` did not finish, ask the member at this address to admit the node
+        #[arg(long)]
+        via: Option<SocketAddr>,
     },
 }
 
@@ -64,9 +70,17 @@ pub async fn run(start: Start) -> Result<()> {
             join(member, via).await?;
             server::run(Node::new(disk)?, listener).await
         }
-        Start::Restart { directory } => {
+        Start::Restart { directory, via } => {
             let disk = Disk::open(&directory)?;
             let (_, listener) = listen(disk.member.id, disk.member.address).await?;
+            // A node whose id was refused has a directory too, and must never vote under that id.
+            if disk.storage.last_index()? == 0 {
+                match via {
+                    Some(via) => join(disk.member, via).await?,
+                    None if disk.member.id == 1 => return Err(NOT_FOUNDED.into()),
+                    None => return Err(NOT_ADMITTED.into()),
+                }
+            }
             server::run(Node::new(disk)?, listener).await
         }
     }
