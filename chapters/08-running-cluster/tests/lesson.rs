@@ -23,6 +23,8 @@ mod simulation;
 mod snapshots;
 #[path = "../../07-detour-change-state-machine/tests/checks/sum.rs"]
 mod sum;
+#[path = "checks/verbs.rs"]
+mod verbs;
 
 use channel_node::{Tested, prints_numbers};
 use lesson::processes::Program;
