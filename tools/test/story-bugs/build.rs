@@ -69,7 +69,7 @@ fn main() -> Result<(), Box<dyn Error>> {
 }
 
 fn copy_with_bug(bug: &Bug, copy: &Path) -> Result<(), Box<dyn Error>> {
-    let source = format!("../../chapters/{}/src", bug.chapter);
+    let source = format!("../../../chapters/{}/src", bug.chapter);
     println!("cargo::rerun-if-changed={source}");
     fs::create_dir_all(copy)?;
     for entry in fs::read_dir(&source)? {
@@ -82,7 +82,7 @@ fn copy_with_bug(bug: &Bug, copy: &Path) -> Result<(), Box<dyn Error>> {
     let Bug { file, old, new, .. } = bug;
     let text = fs::read_to_string(copy.join(file))?;
     if text.matches(old).count() != 1 {
-        let advice = "Restore that file, or update exercises/story-bugs/build.rs and the starter";
+        let advice = "Restore that file, or update tools/test/story-bugs/build.rs and the starter";
         return Err(format!("{source}/{file} must contain `{old}` exactly once. {advice}").into());
     }
     Ok(fs::write(copy.join(file), text.replace(old, new))?)
