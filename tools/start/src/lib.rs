@@ -10,6 +10,7 @@ mod page;
 mod replay;
 mod shell;
 mod sources;
+mod story;
 
 use std::io;
 use std::path::Path;
@@ -18,6 +19,7 @@ pub use chapter::{Chapter, MINE};
 pub use page::Page;
 pub use replay::Replay;
 pub use sources::{MANIFEST, Sources};
+pub use story::Story;
 
 /// Finds the book's repository at or above `here`, and fails if there is none.
 pub fn find_repository(here: &Path) -> io::Result<&Path> {

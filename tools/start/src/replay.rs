@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::io;
+use std::ops::Range;
 use std::path::Path;
 
 use crate::chapter::Chapter;
@@ -46,6 +47,11 @@ impl<'a> Replay<'a> {
 
     /// Carries out the next page. An error names the page, and the line of the block.
     pub fn follow(&mut self, page: &Page) -> io::Result<()> {
+        self.follow_lines(page, 0..usize::MAX)
+    }
+
+    /// Carries out the blocks that begin in these lines of the page.
+    pub(crate) fn follow_lines(&mut self, page: &Page, lines: Range<usize>) -> io::Result<()> {
         self.terminals.retain(|terminal, _| terminal == "1");
         if self.chapter.replace(page.chapter) != Some(page.chapter)
             && let Some(earlier) = page.chapter.continues()
@@ -53,8 +59,10 @@ impl<'a> Replay<'a> {
             self.terminals
                 .insert("1".into(), earlier.crate_folder().into());
         }
-        for block in page::blocks(&sources::read_text(&self.repository.join(&page.file))?) {
-            self.carry_out(&block).map_err(|Problem { what, fix }| {
+        let text = sources::read_text(&self.repository.join(&page.file))?;
+        let blocks = page::blocks(&text);
+        for block in blocks.iter().filter(|it| lines.contains(&it.line)) {
+            self.carry_out(block).map_err(|Problem { what, fix }| {
                 let (file, line, what) = (&page.file, block.line, what.replace('\n', "\n    "));
                 io::Error::other(format!("{file}:{line}: {what}\n    fix: {fix}"))
             })?;

@@ -16,7 +16,7 @@ const NOT_TYPED: [&str; 3] = ["tests/checks", "tests/lesson.rs", "tests/story.rs
 pub const MANIFEST: &str = "Cargo.toml";
 
 /// The source files of a crate, as the reader types them.
-#[derive(Debug, Default)]
+#[derive(Debug, Default, Hash)]
 pub struct Sources {
     /// The text of each file, by its path in the crate. The separator is `/`.
     pub files: BTreeMap<String, String>,

@@ -1,0 +1,212 @@
+//! Understands the verbs and their assertions, and gives a hint for anything else.
+
+use crate::tokens::{self, SyntaxError};
+use crate::verbs::{Arguments, PLACEHOLDERS, VERBS, Verb};
+use crate::{MAX_NODES, MAX_STATEMENTS};
+
+const BEGINNING: &str = "A story begins with `let mut cluster = Cluster::of_three()?;`.";
+const COMPARISON: &str =
+    "Write it like this: `assert_eq!(cluster.describe(1)?, \"t2 leader [4 t2 -]\");`";
+const UNKNOWN: &str = "Only verbs, their assertions and comments run in the page. \
+    For other Rust, use `cargo test`.";
+
+pub(crate) struct Statement {
+    /// The first and the last line, counted from 1.
+    pub(crate) lines: (usize, usize),
+    pub(crate) action: Action,
+}
+
+pub(crate) enum Action {
+    Evaluate(Expression),
+    Compare { sides: [Expression; 2], equal: bool },
+    AssertAgreement { call: Expression, expected: bool },
+}
+
+pub(crate) enum Expression {
+    Call(&'static str, Arguments),
+    Text(String),
+}
+
+impl Statement {
+    /// Returns the nodes that can hear each other, if this is a conversation.
+    pub(crate) fn talkers(&self) -> Option<&[u64]> {
+        match &self.action {
+            Action::Evaluate(Expression::Call("talk" | "talk_until", it)) => Some(&it.group),
+            _ => None,
+        }
+    }
+}
+
+/// Parses a story that may use these verbs. Fails at the first statement that is not understood.
+pub(crate) fn parse(text: &str, verbs: &[&str]) -> Result<Vec<Statement>, SyntaxError> {
+    let mut parser = Parser {
+        verbs,
+        log: None,
+        has_cluster: false,
+    };
+    let mut statements = Vec::new();
+    for tokens in tokens::split(text)?.split_inclusive(|it| it.text == ";") {
+        let lines = (tokens[0].line, tokens[tokens.len() - 1].line);
+        let words: Vec<&str> = tokens.iter().map(|it| it.text).collect();
+        let action = match words.strip_suffix(&[";"]) {
+            _ if statements.len() == MAX_STATEMENTS => Err(format!(
+                "In the page, a story can have at most {MAX_STATEMENTS} statements."
+            )),
+            Some(words) => parser.action(words),
+            None => parser.action(&words).and(Err("End it with `;`.".into())),
+        };
+        let action = action.map_err(|hint| SyntaxError {
+            line: lines.0,
+            hint,
+        })?;
+        statements.push(Statement { lines, action });
+    }
+    if !parser.has_cluster {
+        let hint = BEGINNING.to_owned();
+        return Err(SyntaxError { line: 1, hint });
+    }
+    Ok(statements)
+}
+
+struct Parser<'a> {
+    verbs: &'a [&'a str],
+    /// The value of the only variable besides `cluster`.
+    log: Option<String>,
+    has_cluster: bool,
+}
+
+impl Parser<'_> {
+    fn action(&mut self, words: &[&str]) -> Result<Action, String> {
+        match words {
+            [
+                name @ ("assert_eq" | "assert_ne"),
+                "!",
+                "(",
+                inside @ ..,
+                ")",
+            ] => {
+                let comma = inside.iter().position(|it| *it == ",").ok_or(COMPARISON)?;
+                let sides = [
+                    self.side(&inside[..comma])?,
+                    self.side(&inside[comma + 1..])?,
+                ];
+                let equal = *name == "assert_eq";
+                Ok(Action::Compare { sides, equal })
+            }
+            ["assert", ..] if words.contains(&"states_agree") => {
+                let (call, expected) = match &words[1..] {
+                    ["!", "(", "!", call @ .., ")"] => (call, false),
+                    ["!", "(", call @ .., ")"] => (call, true),
+                    _ => (words, true),
+                };
+                let call = self.call(call, "assert!({})")?;
+                Ok(Action::AssertAgreement { call, expected })
+            }
+            ["assert" | "assert_eq" | "assert_ne", ..] => Err(COMPARISON.into()),
+            ["let", "log", "=", text] => {
+                let text = self.log.insert(string(text).ok_or(UNKNOWN)?);
+                Ok(Action::Evaluate(Expression::Text(text.clone())))
+            }
+            ["let", ..] if !words.contains(&"Cluster") => {
+                Err("The page knows only `let mut cluster = …;` and `let log = \"…\";`.".into())
+            }
+            ["for" | "while" | "loop", ..] => {
+                Err("The page has no loops. Repeat the lines.".into())
+            }
+            ["#" | "fn" | "Ok" | "}", ..] => {
+                Err("Leave this out: the function around your story is already there.".into())
+            }
+            ["if" | "match", ..] | [_, "!", ..] => Err(UNKNOWN.into()),
+            [] => Err("There is one `;` too many.".into()),
+            _ => self.call(words, "{}").map(Action::Evaluate),
+        }
+    }
+
+    fn side(&mut self, words: &[&str]) -> Result<Expression, String> {
+        let log = self.log.clone().ok_or("First write `let log = \"…\";`.");
+        Ok(Expression::Text(match words {
+            ["cluster", ".", "describe", "(", _, ")", "?"] => return self.call(words, "{}"),
+            ["log"] => log?,
+            [text] => string(text).ok_or(COMPARISON)?,
+            ["format", "!", "(", text, ")"] => {
+                let text = string(text).ok_or(COMPARISON)?;
+                match text.matches(['{', '}']).count() {
+                    0 => text,
+                    2 if text.contains("{log}") => text.replace("{log}", &log?),
+                    _ => return Err("In the page, `format!` fills in only one `{log}`.".into()),
+                }
+            }
+            _ => return Err(COMPARISON.into()),
+        }))
+    }
+
+    /// A hint puts the right call in place of the `{}` in `context`.
+    fn call(&mut self, words: &[&str], context: &str) -> Result<Expression, String> {
+        // This also finds the verb that was meant by `Timeout(1)`.
+        let plain = |name: &str| name.replace('_', "").to_ascii_lowercase();
+        let named = |word: &&str| VERBS.iter().find(|it| plain(it.name) == plain(word));
+        let offered = |it: &&Verb| !it.meaning.is_empty() && self.verbs.contains(&it.name);
+        let offered: Vec<_> = VERBS.iter().filter(offered).map(|it| it.name).collect();
+        let choice = format!("Here you have `{}`.", offered.join("`, `"));
+        // The hint for `node(1)?.tick()` is `tick(1)`.
+        let counts = |it: &&Verb| it.name != "node" || words.contains(&"bootstrap");
+        let verb = words.iter().filter_map(named).find(counts);
+        let Verb { name, pattern, .. } = verb.ok_or_else(|| format!("{UNKNOWN} {choice}"))?;
+        if !self.verbs.contains(name) {
+            return Err(format!(
+                "The program gets `{name}` later in the book. {choice}"
+            ));
+        }
+        self.has_cluster |= pattern.starts_with("let");
+        if !self.has_cluster {
+            return Err(BEGINNING.into());
+        }
+        let Some(arguments) = arguments(pattern, words) else {
+            let example = context.replace("{}", pattern);
+            let example = (PLACEHOLDERS.iter()).fold(example, |text, it| text.replace(it.0, it.1));
+            let range = if *name == "propose" {
+                ", with a command from 0 to 255"
+            } else {
+                ""
+            };
+            return Err(format!("Write it like this{range}: `{example};`"));
+        };
+        let is_empty = *name == "new" && arguments.size == 0;
+        if is_empty || arguments.size > MAX_NODES as u64 || arguments.group.len() > MAX_NODES {
+            return Err(format!("In the page, a story has 1 to {MAX_NODES} nodes."));
+        }
+        Ok(Expression::Call(name, arguments))
+    }
+}
+
+/// Returns the values of the placeholders, if `words` match the pattern.
+fn arguments(pattern: &str, words: &[&str]) -> Option<Arguments> {
+    let (mut found, mut words) = (Arguments::default(), words.iter().copied());
+    for expected in tokens::split(pattern).ok()? {
+        match (expected.text, words.next()?) {
+            ("NODE", word) => found.node = word.parse().ok()?,
+            ("NEWCOMER", word) => found.newcomer = word.parse().ok()?,
+            ("SIZE", word) => found.size = word.parse().ok()?,
+            ("COMMAND", word) => found.command = word.parse().ok()?,
+            ("WORDS", word) => found.words = string(word)?,
+            ("GROUP", word) => found.group = group(&mut words).filter(|_| word == "&")?,
+            (expected, word) if expected == word => {}
+            _ => return None,
+        }
+    }
+    words.next().is_none().then_some(found)
+}
+
+fn group<'a>(words: &mut impl Iterator<Item = &'a str>) -> Option<Vec<u64>> {
+    let list: Vec<&str> = match words.next()? {
+        "ALL" => return Some(vec![1, 2, 3]),
+        "[" => words.take_while(|it| *it != "]").collect(),
+        _ => return None,
+    };
+    let items = list.split(|it| *it == ",").filter(|_| !list.is_empty());
+    items.map(|item| item.join(" ").parse().ok()).collect()
+}
+
+fn string(word: &str) -> Option<String> {
+    Some(word.strip_prefix('"')?.strip_suffix('"')?.to_owned())
+}

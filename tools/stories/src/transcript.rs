@@ -1,0 +1,49 @@
+//! Collects what the reader's program prints, and decides when it must stop.
+
+use std::cell::RefCell;
+
+use crate::{MAX_MESSAGES, MAX_TICKS, Result};
+
+#[derive(Default)]
+pub(crate) struct Transcript {
+    /// What the current statement has printed.
+    pub(crate) lines: Vec<String>,
+    /// For a picture: the number of those lines after which no message is delivered.
+    pub(crate) pause_after: Option<usize>,
+    messages: usize,
+    ticks: usize,
+}
+
+thread_local! {
+    pub(crate) static TRANSCRIPT: RefCell<Transcript> = RefCell::default();
+}
+
+pub(crate) fn print(line: std::fmt::Arguments<'_>) {
+    TRANSCRIPT.with_borrow_mut(|it| it.lines.push(line.to_string()));
+}
+
+/// Fails if the message must not be delivered.
+pub(crate) fn count_message() -> Result<()> {
+    TRANSCRIPT.with_borrow_mut(|it| {
+        it.messages += 1;
+        if it.messages > MAX_MESSAGES {
+            return Err(format!("the page delivers at most {MAX_MESSAGES} messages").into());
+        }
+        // A message is printed before its delivery.
+        if it.pause_after.is_some_and(|count| it.lines.len() > count) {
+            return Err("paused".into());
+        }
+        Ok(())
+    })
+}
+
+/// Fails if the clocks have run for too long.
+pub(crate) fn count_tick() -> Result<()> {
+    TRANSCRIPT.with_borrow_mut(|it| {
+        it.ticks += 1;
+        if it.ticks > MAX_TICKS {
+            return Err(format!("the page lets at most {MAX_TICKS} ticks pass").into());
+        }
+        Ok(())
+    })
+}

@@ -1,0 +1,74 @@
+//! What a page shows for a story.
+
+mod cargo;
+mod random;
+
+use serde_json::{Value, json};
+
+const START: &str = "let mut cluster = Cluster::led_by_node_1()?;\n";
+
+fn ask(request: &Value) -> Value {
+    serde_json::from_str(&stories::answer(&mut None, request.to_string().as_bytes())).unwrap()
+}
+
+fn run(story: &str, rest: &str) -> Value {
+    ask(&json!({ "story": story, "text": format!("{START}{rest}") }))
+}
+
+#[test]
+fn what_is_not_understood_gets_its_line_and_a_hint() {
+    for (text, hint) in [
+        ("cluster.tick(1)?\ncluster.tick(1)?;", "`cluster.tick(1)?;`"),
+        ("cluster.tick(1)?", "End it with `;`"),
+        ("Timeout(2);", "`cluster.time_out(1)?;`"),
+        ("cluster.talk(&[1 2])?;", "`cluster.talk(&[1, 2])?;`"),
+        ("cluster.propose(1, 256)?;", "0 to 255"),
+        ("cluster.crash(1)?;", "later in the book"),
+        (
+            "cluster.dance()?;",
+            "`time_out`, `talk`, `tick`, `propose`.",
+        ),
+        ("for _ in 0..3 { cluster.tick(1)?; }", "no loops"),
+        ("assert_eq!(cluster.describe(1)?, “t2”);", "straight"),
+        ("assert_eq!(cluster.describe(1)?, log);", "let log"),
+        ("/* /* */ cluster.tick(1)?;", "*/"),
+        ("let mut cluster = Cluster::new(8)?;", "1 to 7 nodes"),
+        (&"cluster.tick(1)?;".repeat(200), "200 statements"),
+    ] {
+        let answer = run("my_story", text);
+        assert_eq!(answer["line"], 2, "{text}: {answer}");
+        assert!(answer["error"].as_str().unwrap().contains(hint), "{answer}");
+    }
+}
+
+#[test]
+fn a_story_that_would_go_on_for_ever_is_stopped() {
+    let stalled =
+        "let mut cluster = Cluster::new(1)?; cluster.stall_disks(&[1]); cluster.bootstrap()?;";
+    let crowded = "let mut cluster = Cluster::new(7)?; cluster.bootstrap_voters(&[1,2,3,4,5,6,7])?;"
+        .to_owned()
+        + &"cluster.time_out(1)?; cluster.propose(1, 1)?; cluster.deliver_all()?;".repeat(65);
+    for (text, limit) in [
+        (stalled, "4000 ticks"),
+        (&crowded, "2000 messages"),
+        (&" ".repeat(10_000), "10000 bytes"),
+    ] {
+        assert!(
+            run("a_lost_write", text).to_string().contains(limit),
+            "{limit}"
+        );
+    }
+}
+
+#[test]
+fn the_picture_follows_an_entry_from_message_to_message() {
+    let text =
+        format!("{START}cluster.stall_disks(&[3]); cluster.propose(1, 10)?; cluster.talk(&ALL)?;");
+    let after = |messages: usize| {
+        let state = ask(&json!({ "story": "a_lost_write", "text": text, "after": [3, messages] }));
+        [0, 1, 2].map(|node| state["picture"]["nodes"][node]["cells"][4]["state"].clone())
+    };
+    assert_eq!(after(1), ["stored", "stored", "empty"]);
+    assert_eq!(after(2), ["stored", "stored", "writing"]);
+    assert_eq!(after(3), ["committed", "stored", "writing"]);
+}
