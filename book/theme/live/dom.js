@@ -78,3 +78,11 @@ export function keepingFocus(element, update) {
         element.focus({ preventScroll: true });
     }
 }
+
+/** Scrolls a row into view within its box, and leaves the page where it is. */
+export function reveal(row, box) {
+    const [inner, outer] = [row, box].map((it) => it.getBoundingClientRect());
+    // Leave a glimpse of the neighbours, which shows that there is more.
+    const margin = 32;
+    box.scrollTop += Math.min(inner.top - outer.top - margin, Math.max(0, inner.bottom - outer.bottom + margin));
+}

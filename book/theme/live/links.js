@@ -1,7 +1,9 @@
-// Addresses of runs and games.
+// Addresses of runs, games and stories.
 //
 // A game's fragment is `b1.BOARD.RULE.MOVE.MOVE….COUNT`. The rule is `on` or `off`, and `join-4-3_0`
 // stands for the move `join 4 3/0`. The count reveals a link that was cut short.
+//
+// A story's is `s1.ID.TEXT.COUNT`: its UTF-8 in unpadded base64url, and the number of those bytes.
 
 import { button } from "./dom.js";
 
@@ -27,6 +29,30 @@ export function decodeGame(fragment) {
         && words.every((word) => /^[a-z]{1,9}(-\d\d?){0,3}(_\d\d?)?$/.test(word));
     const moves = words.map((word) => word.replaceAll("-", " ").replace("_", "/"));
     return isSound ? { name, isRuleOn: rule === "on", moves } : { name, error: "This link is incomplete or damaged." };
+}
+
+/** Twice as many characters as the longest story that the engine accepts needs. */
+const LONGEST_STORY = 27_000;
+
+export function encodeStory(id, text) {
+    const bytes = Array.from(new TextEncoder().encode(text), (it) => String.fromCharCode(it)).join("");
+    return ["s1", id, btoa(bytes).replaceAll("+", "-").replaceAll("/", "_").replaceAll("=", ""), bytes.length].join(".");
+}
+
+/** Returns the `text` for the story `id`, or an `error`. */
+export function decodeStory(fragment, id) {
+    if (fragment.length > LONGEST_STORY) {
+        return { error: "This link is too long." };
+    }
+    if (!fragment.startsWith("s1.")) {
+        return { error: "This link needs a newer edition of the book." };
+    }
+    const [, name, data, count] = fragment.match(/^s1\.([\w-]+)\.([\w-]*)\.(\d+)[.,)]*$/) ?? [];
+    if (name !== id || data.length !== Math.ceil(count * 4 / 3)) {
+        return { error: "This link is incomplete or damaged." };
+    }
+    const bytes = Uint8Array.from(atob(data.replaceAll("-", "+").replaceAll("_", "/")), (it) => it.charCodeAt(0));
+    return { text: new TextDecoder().decode(bytes) };
 }
 
 /** After a reload or "Back", the browser restores the reading position, which a link must not disturb. */

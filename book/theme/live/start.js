@@ -1,4 +1,4 @@
-// Draws each live cluster when it is about to scroll into view.
+// Draws each live cluster when it is about to scroll into view, and a chapter's story on request.
 //
 // `cargo book` writes a `div.live` for each one, with a text for print. layout.css reserves the room.
 /* global path_to_root */
@@ -19,19 +19,19 @@
     const isFile = location.protocol === "file:";
     const places = [...document.querySelectorAll(".live[data-files]")];
     const waiting = new Set(places);
-    let unpacked;
+    const unpacked = {};
 
-    /** Returns the URLs of a module and of the engine. */
-    async function locate(name, folder) {
+    /** Returns the URLs of a module and of its engine. */
+    async function locate(name, folder, engine = "playground") {
         if (!isFile) {
-            return [new URL(name, folder), new URL("playground.wasm", folder)];
+            return [new URL(name, folder), new URL(`${engine}.wasm`, folder)];
         }
-        unpacked ??= new Promise((onload, onerror) => {
-            const src = new URL("offline.js", folder);
+        unpacked[engine] ??= new Promise((resolve, onerror) => {
+            const [src, onload] = [new URL(`${engine}-offline.js`, folder), () => resolve(window.playgroundOffline)];
             document.head.append(Object.assign(document.createElement("script"), { src, onload, onerror }));
         });
-        await unpacked;
-        return [window.playgroundOffline.address(name), window.playgroundOffline.engine];
+        const files = await unpacked[engine];
+        return [files.address(name), files.engine];
     }
 
     function fail(place, textContent) {
@@ -78,8 +78,45 @@
         }
     });
 
+    /** Gives a story its button. Returns a function that opens the story. */
+    function offer(place) {
+        const [folder, key] = [new URL(place.dataset.files, root), `story:${root.pathname}${place.dataset.story}`];
+        let [saved, opened] = [null];
+        try {
+            saved = localStorage.getItem(key);
+        } catch {
+            // Storage is blocked.
+        }
+        const button = place.appendChild(document.createElement("button"));
+        const name = place.dataset.story.replaceAll("-", " ");
+        const show = () => {
+            button.ariaExpanded = true;
+            return opened ??= locate("runner.js", folder, "stories")
+                .then(async ([module, engine]) => (await import(module)).open(place, { engine, folder, key, saved }))
+                .catch((error) => {
+                    console.warn(error);
+                    fail(place, "The story could not be loaded. Check your connection, then reload the page.");
+                });
+        };
+        button.textContent = saved === null ? `Run and change ${name}` : `Run your version of ${name}`;
+        button.ariaExpanded = false;
+        button.onclick = () => (button.ariaExpanded === "true" ? button.ariaExpanded = false : show());
+        if (saved !== null && performance.getEntriesByType("navigation")[0]?.type === "reload") {
+            show();
+        }
+        return show;
+    }
+
+    const runners = window.WebAssembly ? [...document.querySelectorAll(".runner")] : [];
+    const stories = new Map(runners.map((it) => [it.dataset.story, offer(it)]));
+
     function followLink() {
-        if (/^#p\d+\./.test(location.hash) && document.querySelector(".with-cover .hero")) {
+        const fragment = location.hash.slice(1);
+        if (/^s\d+\./.test(fragment)) {
+            // The first story reports a link that fits none.
+            const show = stories.get(fragment.split(".")[1]) ?? [...stories.values()][0];
+            show?.().then((runner) => runner?.follow(fragment));
+        } else if (/^#p\d+\./.test(location.hash) && document.querySelector(".with-cover .hero")) {
             // Earlier releases had a playground on the front page, and its links lead here.
             location.replace(new URL(`playground.html${location.hash}`, root));
         } else if (/^#[bp]\d+\./.test(location.hash)) {

@@ -19,9 +19,10 @@ import * as messages from './messages.mjs';
 import * as motion from './motion.mjs';
 import * as playground from './playground.mjs';
 import * as puzzles from './puzzles.mjs';
+import * as runner from './runner.mjs';
 import * as stories from './stories.mjs';
 
-const MODULES = [puzzles, stories, boards, links, messages, frontPage, motion, playground, loading, comparison, layout];
+const MODULES = [puzzles, stories, runner, boards, links, messages, frontPage, motion, playground, loading, comparison, layout];
 
 /** Runs in the page. New clusters then get the same seeds in every run. */
 function seedRandom() {
@@ -71,8 +72,9 @@ export function jobs(folder, address, all, sample, found) {
     const live = all.filter(has(''));
     const pages = (kind = '') => live.filter(has(kind));
     const sampled = (kind) => pages(kind).filter((name) => sample.includes(name));
-    const checks = MODULES.flatMap((module) => module.checks({ pages, sampled }));
-    return checks.filter(([path]) => live.includes(path)).map(([path, screen, check]) => {
+    const withStories = all.filter((name) => /^\d/.test(name) && readFileSync(join(folder, name), 'utf8').includes('class="runner"'));
+    const checks = MODULES.flatMap((module) => module.checks({ pages, sampled, withStories }));
+    return checks.filter(([path]) => [...live, ...withStories].includes(path)).map(([path, screen, check]) => {
         const title = `${path}, ${check.name}`;
         const url = screen.isFile ? pathToFileURL(join(folder, path)).href : address + path;
         const tell = (fault) => found(title, nameOf(screen), fault);

@@ -30,18 +30,30 @@ pub(crate) struct Files {
 }
 
 impl Files {
-    /// Compiles the playground's own module and reads the other files. Returns `None` if the book
+    /// Compiles the modules and reads the other files. Returns `None` if the book
     /// has no playground, or if the module cannot be compiled on this computer.
     pub(crate) fn prepare(workspace: &Workspace) -> Result<Option<Self>> {
         if !workspace.has_package(wasm::PACKAGE) {
             return Ok(None);
         }
-        let Some(module) = module::compile(&workspace.root)? else {
+        let Some(compiler) = module::compiler() else {
             return Ok(None);
         };
-        let mut files = read_files(&workspace.root.join(THEME), "", ".js")?;
-        offline::pack(&mut files, &module);
-        files.push(("playground.wasm".to_string(), module));
+        let root = &workspace.root;
+        let mut modules = vec![(wasm::PACKAGE, module::playground(&compiler, root)?)];
+        if workspace.has_package(module::STORIES) {
+            modules.push((module::STORIES, module::stories(&compiler, root)?));
+        }
+        let scripts = read_files(&root.join(THEME), "", ".js")?;
+        let mut files = read_files(&root.join(THEME), "runner", ".css")?;
+        for (name, module) in modules {
+            files.push((
+                format!("{name}-offline.js"),
+                offline::pack(&scripts, &module),
+            ));
+            files.push((format!("{name}.wasm"), module));
+        }
+        files.extend(scripts);
         // `cargo lab module` compiles the modified engines of the labs, which takes many minutes.
         // So do not compile them here: add only the modules that already exist.
         let modules = workspace.root.join(wasm::FOLDER);

@@ -1,8 +1,9 @@
-//! Compiles the playground's module for WebAssembly.
+//! Compiles the modules of the playground and the stories for WebAssembly.
 //!
 //! This needs a Rust target that many computers do not have. Without this target, the book has no
 //! playground.
 
+use std::hash::{DefaultHasher, Hash, Hasher};
 use std::path::Path;
 use std::process::{Command, Stdio};
 use std::sync::Once;
@@ -13,7 +14,10 @@ use toolkit::wasm::{self, Compiler};
 
 use crate::workspace::Workspace;
 
-/// Adds the target if it is missing and rustup can do that. Otherwise [`compile`] gives advice.
+/// The package in `tools/stories`.
+pub(super) const STORIES: &str = "stories";
+
+/// Adds the target if it is missing and rustup can do that. Otherwise [`compiler`] gives advice.
 pub(crate) fn add_target(workspace: &Workspace) {
     // rustup sets this variable. A Rust from elsewhere would not see the new target.
     let is_rustups =
@@ -44,33 +48,46 @@ pub(crate) fn add_target(workspace: &Workspace) {
     }
 }
 
-/// Returns the module, or `None` if this computer does not have the target.
-pub(super) fn compile(root: &Path) -> Result<Option<Vec<u8>>> {
-    let Some(compiler) = Compiler::find() else {
-        static TOLD: Once = Once::new();
+/// Returns the compiler, or gives advice if this computer does not have the target.
+pub(super) fn compiler() -> Option<Compiler> {
+    static TOLD: Once = Once::new();
+    let compiler = Compiler::find();
+    if compiler.is_none() {
         TOLD.call_once(|| {
             eprintln!(
                 "The book is built without its playground. To add it, run:\n  {}",
                 wasm::HOW_TO_ADD
             );
         });
-        return Ok(None);
-    };
-    let folder = root.join(wasm::FOLDER);
+    }
+    compiler
+}
+
+/// Returns the module of the live clusters.
+pub(super) fn playground(compiler: &Compiler, root: &Path) -> Result<Vec<u8>> {
     let sources = if root.join(lab::switches::DIFF).is_file() {
         lab::switches::write_copy(root)?
     } else {
         root.to_owned()
     };
-    let mut command = compiler.command(&sources, &folder);
-    let status = command
-        .current_dir(root)
-        .status()
-        .context("cannot run cargo")?;
-    if !status.success() {
-        bail!("the package {} does not compile", wasm::PACKAGE);
+    let command = compiler.command(&sources, &root.join(wasm::FOLDER));
+    compile(command, wasm::PACKAGE, root)
+}
+
+/// Returns the module that runs the chapters' stories.
+pub(super) fn stories(compiler: &Compiler, root: &Path) -> Result<Vec<u8>> {
+    let mut hasher = DefaultHasher::new();
+    start::Story::all(root)?.hash(&mut hasher);
+    let mut command = compiler.command_for(STORIES, root, &root.join(wasm::FOLDER));
+    command.env("STORIES_HASH", hasher.finish().to_string());
+    compile(command, STORIES, root)
+}
+
+fn compile(mut command: Command, package: &str, root: &Path) -> Result<Vec<u8>> {
+    let status = command.current_dir(root).status();
+    if !status.context("cannot run cargo")?.success() {
+        bail!("the package {package} does not compile");
     }
-    let module = wasm::module(&folder);
-    let content = fs::read(&module).with_context(|| format!("cannot read {}", module.display()))?;
-    Ok(Some(content))
+    let module = wasm::module(&root.join(wasm::FOLDER)).with_file_name(format!("{package}.wasm"));
+    fs::read(&module).with_context(|| format!("cannot read {}", module.display()))
 }

@@ -2,7 +2,6 @@
 //! script, but it may neither import a module nor fetch a file.
 
 use std::collections::BTreeMap;
-use std::path::Path;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
@@ -11,16 +10,12 @@ use serde_json::json;
 /// The script that unpacks the files. It gets them as `window.playgroundFiles`.
 const LOADER: &str = "offline.js";
 
-/// Puts the other scripts and the WebAssembly module at the start of the loader.
-pub(super) fn pack(files: &mut [(String, Vec<u8>)], module: &[u8]) {
-    let scripts: BTreeMap<_, _> = files
-        .iter()
-        .filter(|(name, _)| name != LOADER && Path::new(name).extension() == Some("js".as_ref()))
-        .map(|(name, text)| (name, String::from_utf8_lossy(text)))
+/// Returns the loader, with the other scripts and a WebAssembly module at its start.
+pub(super) fn pack(scripts: &[(String, Vec<u8>)], module: &[u8]) -> Vec<u8> {
+    let mut scripts: BTreeMap<_, _> = (scripts.iter())
+        .map(|(name, text)| (name.as_str(), String::from_utf8_lossy(text)))
         .collect();
+    let loader = scripts.remove(LOADER).unwrap_or_default();
     let packed = json!({ "scripts": scripts, "engine": STANDARD.encode(module) });
-    if let Some((_, loader)) = files.iter_mut().find(|(name, _)| name == LOADER) {
-        let data = format!("window.playgroundFiles = {packed};\n");
-        *loader = [data.as_bytes(), loader].concat();
-    }
+    format!("window.playgroundFiles = {packed};\n{loader}").into_bytes()
 }

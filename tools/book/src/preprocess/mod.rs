@@ -5,9 +5,10 @@
 //! [`figure`] for drawings, [`storage_case`] for the pictures of chapter 03, [`curves`] and
 //! [`table`] for measurements, [`sequence`] for traces, [`playground`] for live clusters, [`lab`]
 //! for labs, and [`teaching`] for the tables for teachers. [`step`] is for the blocks that the
-//! reader acts on, and [`program`] shows the reader's whole crate. [`languages`] adds Python and Go
-//! to the course, and [`typed`] shortens its commands. To add a directive, add a module with a
-//! function that returns the replacement, and an arm in [`Page::expand_directive`].
+//! reader acts on, [`runner`] runs a story, and [`program`] shows the reader's whole crate.
+//! [`languages`] adds Python and Go to the course, and [`typed`] shortens its commands. To add a
+//! directive, add a module with a function that returns the replacement, and an arm in
+//! [`Page::expand_directive`].
 
 mod anchor;
 mod curves;
@@ -17,6 +18,7 @@ mod languages;
 mod listing;
 mod playground;
 mod program;
+mod runner;
 mod sequence;
 mod step;
 mod storage_case;
@@ -185,6 +187,7 @@ impl Page<'_> {
             "include" => listing::read(argument, self.folder(), self.workspace).map(|_| None),
             "figure" => figure::expand(argument, self.workspace).map(Some),
             "program" => program::expand(argument, &self.workspace.root).map(Some),
+            "run" => runner::expand(argument, self.playground).map(Some),
             "storage-case" => storage_case::expand(argument).map(Some),
             "lab" => lab::expand(argument, self.folder(), self.workspace).map(Some),
             "languages" => languages::switch(self.workspace).map(Some),

@@ -71,9 +71,15 @@ impl Compiler {
     /// Returns the command that compiles the module of the workspace at `root`. Its output goes to
     /// the folder `target`, where [`module`] finds the module.
     pub fn command(&self, root: &Path, target: &Path) -> Command {
+        self.command_for(PACKAGE, root, target)
+    }
+
+    /// Returns the command that compiles any package of the workspace at `root` into `target`.
+    /// Its module will be beside the playground's.
+    pub fn command_for(&self, package: &str, root: &Path, target: &Path) -> Command {
         let mut command = Command::new(&self.cargo);
         command
-            .args(["build", "--quiet", "--lib", "--package", PACKAGE])
+            .args(["build", "--quiet", "--lib", "--package", package])
             .args(["--profile", PACKAGE, "--target", TARGET])
             .arg("--manifest-path")
             .arg(root.join("Cargo.toml"))

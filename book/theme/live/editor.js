@@ -1,0 +1,114 @@
+// The text of a story: a plain text field, on top of a copy that gives it line numbers and its height.
+
+import { html, reveal } from "./dom.js";
+
+const MAX_UNDO = 50;
+
+/** Well above what the engine accepts, and few enough to lay out at every keystroke. */
+const MAX_NUMBERED_LINES = 1000;
+
+/** A whole test, as pasted from a listing. */
+const TEST = /^\s*(?:#\[test\]\s*)?fn \w+\(\) -> Result<\(\)> \{\n(.*)\n *Ok\(\(\)\)\s*\}\s*$/s;
+
+export class Editor {
+    #field = html("textarea", { "aria-label": "The story", spellcheck: false, autocapitalize: "off", autocorrect: "off", autocomplete: "off" });
+    #copy = html("div", { class: "numbers", "aria-hidden": true });
+    #earlier = [];
+    /** The text before the current keystroke. A stretch of typing is undone as a whole. */
+    #shown;
+    #isTyping = false;
+    /** The highlighted line, counted from 1. */
+    line = 1;
+    /** Is called when that line changes. */
+    onPoint = () => {};
+
+    /** `onType` is called when the reader types, and `onMove` when they pick a line. */
+    constructor(name, onType, onMove) {
+        this.name = name;
+        const layers = html("div", "layers", this.#copy, this.#field);
+        this.element = html("div", "editor scroller", html("p", {}, `fn ${name}() -> Result<()> {`), layers, html("p", {}, "Ok(()) }"));
+        const move = (line) => {
+            onMove(line);
+            this.point(line);
+        };
+        const caret = () => this.text.slice(0, this.#field.selectionStart).split("\n").length;
+        this.#field.oninput = () => {
+            this.#earlier = this.#isTyping ? this.#earlier : [...this.#earlier, this.#shown].slice(-MAX_UNDO);
+            this.text = this.text.match(TEST)?.[1].replace(/^ {4}/gm, "") ?? this.text;
+            this.#isTyping = true;
+            this.point(caret());
+            onType();
+        };
+        this.#field.onclick = () => move(caret());
+        this.#field.onkeyup = ({ key }) => /^(Arrow|Page|Home|End)/.test(key) && move(caret());
+        // A press on a number picks its line without opening a phone's keyboard.
+        this.#copy.onclick = ({ target }) => move([...this.#copy.children].indexOf(target) + 1);
+    }
+
+    get text() {
+        return this.#field.value;
+    }
+
+    set text(text) {
+        // An assignment would erase the browser's own undo history.
+        if (text !== this.text) {
+            this.#field.value = text;
+        }
+        [this.#shown, this.#isTyping] = [this.text, false];
+        const lines = this.text.split("\n", MAX_NUMBERED_LINES);
+        this.#copy.replaceChildren(...lines.map((line) => html("div", { "data-text": `${line}\n` })));
+        this.#highlight(lines.length);
+    }
+
+    /** The story as a test, under a name that `stories.rs` does not have yet. */
+    get test() {
+        const body = this.text.trimEnd().replace(/^(?=.)/gm, "    ");
+        return `#[test]\nfn ${this.name}_changed() -> Result<()> {\n${body}\n    Ok(())\n}\n`;
+    }
+
+    get canUndo() {
+        return this.#earlier.length > 0;
+    }
+
+    /** Sets the text in such a way that `undo` brings the old one back. */
+    replace(text) {
+        if (text !== this.text) {
+            this.#earlier = [...this.#earlier, this.text].slice(-MAX_UNDO);
+            this.text = text;
+        }
+    }
+
+    /** Ends a stretch of typing. */
+    checkpoint() {
+        this.#isTyping = false;
+    }
+
+    undo() {
+        this.text = this.#earlier.pop();
+    }
+
+    point(line) {
+        reveal(this.#highlight(line), this.element);
+    }
+
+    #highlight(line) {
+        const rows = [...this.#copy.children];
+        this.line = Math.max(1, Math.min(line, rows.length));
+        rows.forEach((row, at) => row.classList.toggle("picked", at + 1 === this.line));
+        this.onPoint();
+        return rows[this.line - 1];
+    }
+
+    /** Marks the lines that have failed. */
+    mark(lines) {
+        [...this.#copy.children].forEach((row, at) => row.classList.toggle("failed", lines.includes(at + 1)));
+    }
+
+    /** Puts the caret at the end of a line. */
+    edit(line) {
+        const end = this.text.split("\n", line).join("\n").length;
+        this.#field.setSelectionRange(end, end);
+        this.#field.focus();
+        this.point(line);
+    }
+}

@@ -1,0 +1,179 @@
+// Lets the reader change a chapter's story, and runs it. `tools/stories` is its engine.
+
+import { Conversation } from "./conversation.js";
+import { button, html, keepingFocus } from "./dom.js";
+import { Editor } from "./editor.js";
+import { loadEngine } from "./engine.js";
+import { addressOf, copyButton, decodeStory, encodeStory, remember } from "./links.js";
+import { Palette } from "./palette.js";
+
+/** Turns the parts between backticks into code. */
+const withCode = (text) => text.split("`").map((part, at) => (at % 2 ? html("code", {}, part) : part));
+
+class Runner {
+    #verdict = html("div", { class: "verdict", role: "status" });
+    /** The text that the conversation belongs to. */
+    #ran;
+
+    constructor(place, engine, key) {
+        Object.assign(this, { place, key, id: place.dataset.story, name: place.dataset.story.split("-")[0] });
+        this.ask = (request) => engine({ story: this.id, ...request });
+        const { text, verbs } = this.ask({});
+        this.original = text;
+        this.editor = new Editor(this.name, () => this.#edited(), (line) => this.#moved(line));
+        this.palette = new Palette(verbs, this.editor, (...change) => this.#replace(...change));
+        this.conversation = new Conversation((after) => this.ask({ text: this.#ran, after }), (line) => this.editor.point(line));
+        this.undo = button("Undo", () => this.#change(() => this.editor.undo()));
+        this.result = html("div", "result", this.#verdict, this.conversation.element);
+        this.element = html("div", { class: "cluster", role: "group", tabindex: -1, "aria-label": `The story ${this.id}` },
+            html("ul", "questions", ...place.dataset.questions.split(" | ").map((it) => html("li", {}, ...withCode(it)))),
+            html("div", "source", this.editor.element, this.palette.element, html("div", "actions",
+                button("Run", () => this.#runAndShow(), { class: "main", title: "Ctrl+Enter" }),
+                this.undo,
+                button("Reset", () => this.#replace(text)),
+                copyButton("Copy link", () => addressOf(encodeStory(this.id, this.editor.text))))),
+            this.result,
+            html("div", "tools",
+                html("p", {}, "This runs the program as it is at this point. Only its verbs, their assertions and comments are understood."),
+                copyButton("Copy for stories.rs", () => this.editor.test)));
+        this.element.addEventListener("keydown", (event) => {
+            // mdBook would turn the page, or open its search.
+            event.stopPropagation();
+            if (event.key === "Enter" && (event.ctrlKey || event.metaKey)) {
+                event.preventDefault();
+                this.#runAndShow();
+            }
+        });
+        place.append(this.element);
+    }
+
+    begin(saved) {
+        this.editor.text = saved ?? this.original;
+        this.#showControls();
+        const folded = saved === null && this.#foldedPrediction();
+        if (folded) {
+            const go = button("a prediction", () => folded.querySelector("summary").focus());
+            this.#say("idle", "A run would give away ", go, " that you have not unfolded. Guess first, or press Run.");
+        } else {
+            this.#run();
+        }
+    }
+
+    /** The reader's own version stays saved until they change the one from the link. */
+    follow(fragment) {
+        const { text, error } = decodeStory(fragment, this.id);
+        if (error) {
+            this.conversation.element.hidden = true;
+            this.#say("bad", error);
+        } else {
+            this.editor.replace(text);
+            this.#run();
+        }
+        (error ? this.#verdict : this.place).scrollIntoView({ block: error ? "center" : "start" });
+    }
+
+    #foldedPrediction() {
+        return [...document.querySelectorAll("details.answer:not([open])")].find((answer) => {
+            const filter = answer.textContent.match(/cargo test -q --bins (\w+)/)?.[1];
+            const isAbove = answer.compareDocumentPosition(this.place) & Node.DOCUMENT_POSITION_FOLLOWING;
+            return filter && isAbove && this.name.includes(filter);
+        });
+    }
+
+    #replace(text, line) {
+        this.#change(() => this.editor.replace(text), line);
+    }
+
+    #change(edit, line) {
+        keepingFocus(this.element, () => {
+            edit();
+            this.#edited();
+            this.#run();
+            if (line) {
+                this.editor.point(line);
+            }
+        });
+    }
+
+    #edited() {
+        const { text } = this.editor;
+        try {
+            localStorage[text === this.original ? "removeItem" : "setItem"](this.key, text);
+            if (location.hash.split(".")[1] === this.id) {
+                remember("");
+            }
+        } catch {
+            // Storage is blocked or full, but the address survives a reload too.
+            remember(encodeStory(this.id, text));
+        }
+        this.editor.mark([]);
+        this.#say("idle", "You have changed the story. Press Run.");
+        this.#showControls();
+    }
+
+    #moved(line) {
+        if (this.#ran === this.editor.text) {
+            this.conversation.pickLine(line);
+        }
+    }
+
+    #showControls() {
+        this.undo.disabled = !this.editor.canUndo;
+        this.palette.update();
+    }
+
+    #runAndShow() {
+        this.#run();
+        this.result.scrollIntoView({ block: "nearest" });
+    }
+
+    #run() {
+        const { text } = this.editor;
+        const { steps, error, line } = this.ask({ text });
+        this.editor.checkpoint();
+        this.#ran = steps && text;
+        this.#showControls();
+        this.conversation.element.hidden = !steps;
+        if (!steps) {
+            this.editor.mark([line]);
+            this.#say("bad", ...line ? [button(`Line ${line}`, () => this.editor.edit(line)), ": "] : [], ...withCode(error));
+            return;
+        }
+        const failed = steps.filter((it) => it.failure);
+        const link = ({ lines: [first] }) => button(`line ${first}`, () => this.conversation.pickLine(first));
+        const last = steps.at(-1);
+        if (last.error) {
+            this.#say("bad", "The story stops in ", link(last), `: ${last.error}.`);
+        } else if (failed.length > 0) {
+            const more = failed.length > 1 ? `, and ${failed.length - 1} more` : "";
+            this.#say("changed", "The story ran to its end. The assertion in ", link(failed[0]), ` fails${more}.`);
+        } else {
+            this.#say("yes", "The story ran to its end, and no assertion fails.");
+        }
+        this.editor.mark(steps.filter((it) => it.failure || it.error).map((it) => it.lines[0]));
+        this.conversation.show(steps, text);
+    }
+
+    #say(tone, ...parts) {
+        const words = html("p", {}, ...parts);
+        this.#verdict.className = `verdict ${tone}`;
+        // A screen reader would repeat it at every keystroke.
+        if (tone !== "idle" || words.textContent !== this.#verdict.textContent) {
+            this.#verdict.replaceChildren(words);
+        }
+    }
+}
+
+let styled;
+
+/** `saved` is the reader's version of the story, which the storage has under `key`, or null. */
+export async function open(place, { engine, folder, key, saved }) {
+    styled ??= new Promise((onload, onerror) => {
+        const link = html("link", { rel: "stylesheet", href: new URL("runner.css", folder) });
+        document.head.append(Object.assign(link, { onload, onerror }));
+    });
+    const [ask] = await Promise.all([loadEngine(engine), styled]);
+    const runner = new Runner(place, ask, key);
+    runner.begin(saved);
+    return runner;
+}

@@ -1,0 +1,111 @@
+// Checks the stories that run in the chapters. tools/stories compares their module with `cargo test`.
+
+import assert from 'node:assert/strict';
+import { gzipSync } from 'node:zlib';
+import { accessibilityFaults, colourFaults } from '../checks/accessibility.mjs';
+import { Cluster } from './cluster.mjs';
+import { KEYBOARD, LAPTOP, NARROW, PHONE } from './screens.mjs';
+
+const PAGE = '05-three-nodes.html';
+const MAX_DOWNLOAD = 300_000;
+
+async function openStory({ page, screen }, id) {
+    const place = page.locator(`[data-story="${id}"]`);
+    await place.locator('> button').evaluate((it) => it.ariaExpanded === 'true' || (it.focus(), it.click()));
+    await place.locator('.verdict > p').waitFor();
+    return Object.assign(new Cluster(), { page, place, input: screen.input, field: place.locator('textarea') });
+}
+
+/** Runs in the page. Asks the module directly. */
+async function printedByModule({ dataset: { files, story } }) {
+    const { loadEngine } = await import(`./${files}engine.js`);
+    const ask = await loadEngine(new URL(`${files}stories.wasm`, location.href));
+    return ask({ story, text: ask({ story }).text }).steps.flatMap((it) => it.printed);
+}
+
+async function runEveryStory(visit) {
+    for (const id of await visit.page.locator('.runner').evaluateAll((all) => all.map((it) => it.dataset.story))) {
+        const story = await openStory(visit, id);
+        await story.press('Run');
+        assert.deepEqual(await story.find('.printed').allTextContents(), await story.place.evaluate(printedByModule), `${id} shows other lines`);
+        // Only a story on a flawed program has a description after its name.
+        await story.shows(id.includes('-') ? 'The assertion in' : 'no assertion fails', '.verdict');
+    }
+}
+
+async function electAnotherNode(visit) {
+    const { page, requests, tell } = visit;
+    const downloads = () => requests.filter((url) => /\/playground-\w+\//.test(url));
+    assert.deepEqual(downloads(), [], 'the module is loaded before its first use');
+    const story = await openStory(visit, 'an_election');
+    await story.shows('would give away', '.verdict');
+    assert.equal(await story.find('.printed').count(), 0, 'a folded prediction is given away');
+
+    for (const key of ['Tab', 'Control+Home', 'ArrowDown', 'End', ...Array(3).fill('ArrowLeft'), 'Backspace', '3', 'End', ...'//s?', 'Control+Enter']) {
+        await page.keyboard.press(key);
+    }
+    assert.equal(await story.nodes('leader'), 'n3', 'typing does not change the story');
+    await story.shows('left: "t2 leader [4 t2 -]"\n right: "t2 follower [4 t2 -]"', '.failure');
+    await story.press(story.find('[aria-selected=true]'));
+    for (const key of ['Home', 'ArrowDown', 'ArrowRight']) {
+        await page.keyboard.press(key);
+    }
+    assert.equal(await story.nodes('candidate'), 'n3', 'the picture does not follow the picked line');
+    [...await accessibilityFaults(page), ...await colourFaults(page)].forEach(tell);
+
+    const sizes = await Promise.all(downloads().map(async (url) => gzipSync(await (await fetch(url)).arrayBuffer()).length));
+    const size = sizes.reduce((a, b) => a + b);
+    assert.ok(size <= MAX_DOWNLOAD, `a story loads ${size} bytes`);
+}
+
+async function loseACommandWithoutTyping(visit) {
+    const story = await openStory(visit, 'my_story');
+    for (const [verb, node] of [['propose', '1'], ['time_out', '2'], ['talk'], ['time_out', '3'], ['talk'], ['tick', '3'], ['talk', '1']]) {
+        await story.find('select').first().selectOption({ label: verb });
+        await (verb === 'talk' ? story.find('input').first().setChecked(Boolean(node)) : story.find('select').last().selectOption(node));
+        await story.press('Add after line \\d');
+    }
+    await story.shows('node 1: t2 leader [4 t2 -] [5 t2 10]?', '.lines');
+    await story.shows('node 1: t3 follower [4 t2 -] [5 t3 -]', '[aria-selected=true]');
+    assert.equal(await visit.page.evaluate(() => document.documentElement.scrollWidth), visit.screen.width, 'the page scrolls sideways');
+    (await colourFaults(visit.page)).forEach(visit.tell);
+}
+
+async function keepAndShareAnEdit(visit) {
+    const story = await openStory(visit, 'a_split_vote');
+    const original = await story.field.inputValue();
+    const text = `${original} // é 🛶\nassert_eq!("<img src=x>", "");`;
+    await story.field.fill(text);
+    await visit.page.reload();
+    assert.equal(await story.field.inputValue(), text, 'a reload loses the edit');
+    await story.press('Reset');
+    assert.equal(await story.field.inputValue(), original, 'Reset keeps the edit');
+    await story.press('Undo');
+    await visit.page.evaluate(() => { navigator.clipboard.writeText = (link) => { window.copied = link; }; });
+    await story.press('Copy link');
+    const link = await visit.page.evaluate(() => window.copied);
+    await visit.inFreshContext(`${link}.`, async (other) => {
+        const shared = await openStory(other, 'a_split_vote');
+        assert.equal(await shared.field.inputValue(), text, 'the link loses the edit');
+        await shared.shows('<img src=x>', '.failure');
+        await shared.openLink(new URL(link).hash.slice(0, -1));
+        await shared.shows('incomplete', '.verdict');
+        // Readers keep links, so this one must go on working.
+        await shared.openLink('s1.a_split_vote.bGV0IG11dCBjbHVzdGVyID0gQ2x1c3Rlcjo6b2ZfdGhyZWUoKT87IGNsdXN0ZXIudGltZV9vdXQoMyk_Ow.61');
+        assert.equal(await shared.nodes('candidate'), 'n3', 'an old link fails');
+    });
+}
+
+const keepAnEditWithFullStorage = (visit) => keepAndShareAnEdit(visit);
+
+keepAnEditWithFullStorage.prepare = ({ page }) => page.addInitScript(() => {
+    Storage.prototype.setItem = () => { throw new DOMException('full', 'QuotaExceededError'); };
+});
+
+export const checks = ({ withStories }) => [
+    ...withStories.map((path) => [path, LAPTOP, runEveryStory]),
+    [PAGE, KEYBOARD, electAnotherNode],
+    [PAGE, { ...NARROW, isFile: true }, loseACommandWithoutTyping],
+    [PAGE, PHONE, keepAndShareAnEdit],
+    [PAGE, LAPTOP, keepAnEditWithFullStorage],
+];
