@@ -1,7 +1,8 @@
 //! The Cargo workspace of the book: its root, its members, and which of its files are compiled.
 //!
 //! The rule: a file counts as compiled only if it is the root of a target, or if a chain of
-//! `mod name;` lines leads to it. Any other `.rs` file in a member's folder may be a leftover.
+//! `mod name;` lines leads to it, or a root's `#[path]`. Any other `.rs` file in a member's folder
+//! may be a leftover.
 
 use std::env;
 use std::fs;
@@ -131,6 +132,10 @@ impl Workspace {
         let Some(member) = nested else {
             return Some("it does not belong to a workspace member".to_string());
         };
+        let mut roots = member.target_roots.iter();
+        if roots.any(|root| declares_by_path(root, file)) {
+            return None;
+        }
         Some(format!(
             "no `mod` line of the package {} leads to it",
             member.name
@@ -194,4 +199,13 @@ fn declares(parent: &Path, module: &str) -> bool {
         regex::escape(module)
     );
     Regex::new(&pattern).is_ok_and(|declaration| declaration.is_match(&source))
+}
+
+fn declares_by_path(parent: &Path, file: &Path) -> bool {
+    let source = fs::read_to_string(parent).unwrap_or_default();
+    source
+        .lines()
+        .filter_map(|line| line.strip_prefix("#[path = \"")?.strip_suffix("\"]"))
+        .filter_map(|path| parent.with_file_name(path).canonicalize().ok())
+        .any(|path| path == file)
 }

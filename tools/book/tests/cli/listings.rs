@@ -118,6 +118,19 @@ fn a_listing_of_a_file_that_no_mod_line_leads_to_fails_the_check() {
 }
 
 #[test]
+fn a_path_attribute_makes_only_the_file_that_it_names_a_valid_listing() {
+    let book = with_listing("{{#include ../../chapters/01/far/a.rs:fn a}}");
+    book.write("chapters/01/far/a.rs", "fn a() {}\n");
+    book.write("chapters/01/far/b.rs", "fn b() {}\n");
+    let root = "chapters/01/tests/far.rs";
+    book.write(root, "#[path = \"../far/b.rs\"]\nmod far;\n");
+    book.check()
+        .finds("book/src/page.md:3", "listing is not part of a crate");
+    book.write(root, "#[path = \"../far/a.rs\"]\nmod far;\n");
+    book.check().assert_success();
+}
+
+#[test]
 fn a_missing_file_fails_the_check() {
     let book = with_listing("{{#include ../../chapters/01/src/gone.rs:main}}");
     book.check().finds(
