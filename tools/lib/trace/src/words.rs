@@ -79,7 +79,7 @@ fn append_outcome(outcome: AppendOutcome) -> String {
     }
 }
 
-/// Describes an entry in a list of entries: `5 of term 2 empty`.
+/// Describes an entry in a list of entries: `5 of term 2 no-op`.
 pub fn entry(entry: &Entry, command: Command) -> String {
     let Entry {
         index,
@@ -89,7 +89,7 @@ pub fn entry(entry: &Entry, command: Command) -> String {
     format!("{index} of term {term} {}", payload(what, command))
 }
 
-/// Describes a single entry: `entry 5 of term 2: empty`.
+/// Describes a single entry: `entry 5 of term 2: no-op`.
 pub(crate) fn single_entry(entry: &Entry, command: Command) -> String {
     let Entry {
         index,
@@ -99,10 +99,10 @@ pub(crate) fn single_entry(entry: &Entry, command: Command) -> String {
     format!("entry {index} of term {term}: {}", payload(what, command))
 }
 
-/// Describes the payload of an entry: `empty`, a command, or a change such as `n2 becomes a voter`.
+/// Describes the payload of an entry: `no-op`, a command, or a change such as `n2 becomes a voter`.
 pub fn payload(payload: &Payload, command: Command) -> String {
     match payload {
-        Payload::Empty => "empty".to_owned(),
+        Payload::Empty => "no-op".to_owned(),
         Payload::Command(bytes) => command(bytes),
         Payload::ConfChange(change) => conf_change(change),
     }

@@ -174,7 +174,7 @@ fn the_messages_of_log_replication_are_parsed() {
                 entries: entries.into_iter().collect(),
             },
             "AppendEntries term 3, after 4 of term 2: \
-             [5 of term 3 empty, 6 of term 3 n2 becomes a voter], commit 3",
+             [5 of term 3 no-op, 6 of term 3 n2 becomes a voter], commit 3",
         ),
         (
             MessageBody::AppendEntriesResponse(AppendOutcome::Accepted { match_index: 6 }),
@@ -388,7 +388,7 @@ fn written_and_applied_entries_are_described_in_order() {
     assert_eq!(
         words,
         [
-            "has written entry 4 of term 3: empty; term 3, vote for n2, commit 4",
+            "has written entry 4 of term 3: no-op; term 3, vote for n2, commit 4",
             "has written term 3, commit 4",
             "applies entry 5 of term 3: command [7]",
             "applies entry 6 of term 3: n2 becomes a learner and n3 is removed and n4 is updated",
