@@ -17,6 +17,8 @@
     /** What a passage gains if it quotes the whole query, and if its title is like the query. */
     const QUOTE_BONUS = 0.3;
     const TITLE_BONUS = 0.7;
+    /** The pause in typing after which the search runs, in milliseconds. */
+    const TYPING_PAUSE = 200;
 
     const stems = new Map();
     let passages = [];
@@ -125,11 +127,39 @@
         return { search };
     };
 
+    // mdBook searches whenever a key is released, which makes typing lag on a slow device. So hold
+    // those events back, and send it one when the reader pauses.
+    const bar = document.getElementById("mdbook-searchbar");
+    const trigger = new Event("keyup");
+    let timer;
+
+    function searchNow() {
+        clearTimeout(timer);
+        bar.dispatchEvent(trigger);
+    }
+
+    function postponeSearch(event) {
+        if (event !== trigger) {
+            event.stopImmediatePropagation();
+            clearTimeout(timer);
+            timer = setTimeout(searchNow, TYPING_PAUSE);
+        }
+    }
+
+    bar.addEventListener("input", postponeSearch);
+    bar.addEventListener("keyup", postponeSearch, { capture: true });
+    bar.addEventListener("keydown", ({ key }) => {
+        // These keys leave the field, and mdBook's handler must find the results up to date.
+        if (["Enter", "ArrowDown", "Escape"].includes(key)) {
+            searchNow();
+        }
+    });
+
     // mdBook highlights every word of the query, even the "a" in "leader", and has no hook to
     // prevent it. So correct the links and the previews once it has listed them.
     const list = document.getElementById("mdbook-searchresults");
     new MutationObserver(() => {
-        const words = document.getElementById("mdbook-searchbar").value.match(/[\w-][^\s,]*\w/g) ?? [];
+        const words = bar.value.match(/[\w-][^\s,]*\w/g) ?? [];
         const specific = words.filter((word) => wordsOf(word).some(isSpecific));
         const keywords = specific.length > 0 ? specific : words;
         for (const link of list.querySelectorAll("a")) {

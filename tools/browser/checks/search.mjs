@@ -22,6 +22,8 @@ const RANKS = [
     ['does a majority mean the live servers', '#quorum', 3],
     ['must the leader wait for AppendEntries replies', '#waiting', 3],
     ['leader gets RequestVote from a candidate', '#leader-asked-to-vote', 3],
+    ['are dead nodes removed automatically', '#dead-nodes', 3],
+    ['use raft only for leader election', '#election-only', 3],
     // The questions must not crowd out the chapters and the manual.
     ['how do I remove a member', '#removing-a-member', 2],
     ['remove member', '#removing-a-member', 3],
@@ -38,7 +40,7 @@ const RANKS = [
     ['can commit index go backwards', '#leader-commit', 1],
     ['dummy entry', '#no-op', 2],
     // A type that only a listing names, a flag, and an error message.
-    ['AsyncReadExt', '#values-as-bytes', 3],
+    ['TcpListener', '10-separate-processes.html#the-event-loop', 3],
     ['--snapshot-count', 'flags.html#row-snapshot-count-n-etcd-snapshot-count', 1],
     ['--cert-file', 'flags.html#row-cert-file-file-etcd-cert-file', 1],
     ['RawNode', '01-single-node-cluster.html#start-a-node', 3],
@@ -110,8 +112,6 @@ export async function check(browser, address, view, found) {
 /** Searches, and returns the addresses of the results. */
 async function hitsFor(page, query) {
     await page.locator('#mdbook-searchbar').fill(query);
-    // mdBook searches when a key is released.
-    await page.keyboard.press('End');
     await page.locator('#mdbook-searchresults-header', { hasText: `'${query}'` }).waitFor();
     return page.locator('#mdbook-searchresults a')
         .evaluateAll((links) => links.map((link) => link.pathname + link.hash));
@@ -172,6 +172,23 @@ async function highlights(page, tell) {
     await expectOnlyTerm('main mark');
 }
 
+async function typingWithoutPause(page, tell) {
+    await page.keyboard.press('/');
+    await hitsFor(page, 'split brain');
+    // No timer fires from here on, so the reader never pauses, however slow this machine is.
+    await page.evaluate(() => { window.setTimeout = () => 0; });
+    await page.locator('#mdbook-searchbar').clear();
+    await page.keyboard.type(KNOWN.words);
+    if ((await page.locator('#mdbook-searchresults-header').textContent()).includes(KNOWN.words)) {
+        tell('search does not wait for a pause in typing');
+    }
+    await page.keyboard.press('Enter');
+    await page.waitForURL((url) => url.searchParams.has('highlight'));
+    if (!page.url().includes(KNOWN.page)) {
+        tell(`Enter opens a result of the previous query: ${page.url()}`);
+    }
+}
+
 /** Checks the order of the results, their previews, and the words that they highlight. */
 export async function checkResults(browser, address, view, found) {
     const context = await open(browser, view);
@@ -184,6 +201,7 @@ export async function checkResults(browser, address, view, found) {
         await listings(page, address, tell);
         await previews(page, tell);
         await highlights(page, tell);
+        await typingWithoutPause(page, tell);
     } catch (error) {
         tell(error.message.split('\n')[0]);
     } finally {
