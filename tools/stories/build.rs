@@ -23,13 +23,13 @@ fn main() -> Result<(), Box<dyn Error>> {
         println!("cargo::rerun-if-changed=../../book/src");
         println!("cargo::rerun-if-changed=../../chapters");
     }
-    let (mut code, mut list, mut last, mut count) = (String::new(), String::new(), None, 0);
+    let (mut code, mut list, mut previous, mut count) = (String::new(), String::new(), None, 0);
     for story in Story::all(Path::new("../.."))? {
         let program = program(&story)?;
-        if last.as_ref() != Some(&program) {
+        if previous.as_ref() != Some(&program) {
             count += 1;
             writeln!(code, "mod version_{count} {{ {program} }}")?;
-            last = Some(program);
+            previous = Some(program);
         }
         let Story { id, text, .. } = story;
         writeln!(list, "version_{count}::story({id:?}, {text:?}),")?;

@@ -35,7 +35,7 @@ export class Conversation {
     show(steps, text) {
         const source = text.split("\n");
         this.#moments = [];
-        steps.forEach(({ lines, printed, failure, error }, step) => {
+        steps.forEach(({ lines, printed, ignored, failure, error }, step) => {
             const code = source.slice(lines[0] - 1, lines[1]).join(" ").trim();
             let moment = this.#add(lines, step, html("div", "statement", html("b", {}, String(lines[0])), " ", code.slice(0, 100)));
             printed.forEach((line, at) => {
@@ -43,6 +43,9 @@ export class Conversation {
                     moment = this.#add(lines, step);
                 }
                 moment.row.append(printedLine(line));
+                if (ignored.includes(at + 1)) {
+                    moment.row.append(html("i", {}, "Ignored: the recipient believes that it has a working leader, or is one."));
+                }
                 Object.assign(moment, { count: at + 1, recipient: !line.endsWith("(lost)") && Number(line.match(MESSAGE)?.[1]) });
             });
             if (failure || error) {

@@ -10,10 +10,28 @@ import { Palette } from "./palette.js";
 /** Turns the parts between backticks into code. */
 const withCode = (text) => text.split("`").map((part, at) => (at % 2 ? html("code", {}, part) : part));
 
+function question(line) {
+    const [text, answer] = line.split(" => ").map(withCode);
+    return html("details", {}, html("summary", {}, ...text), html("p", {}, ...answer));
+}
+
+/** Says who leads in the end, and which accepted commands are gone. */
+function outcome(steps, nodes) {
+    const leaders = nodes.filter((it) => it.role === "leader").map((it) => `node ${it.id} leads term ${it.term}`);
+    const kept = nodes.flatMap((it) => it.cells.map((cell) => cell.text));
+    const accepted = steps.flatMap((it) => it.printed[0]?.match(/accepts the command (\d+)/)?.[1] ?? []);
+    // A snapshot does not show which commands it contains.
+    const lost = accepted.filter((it) => !kept.includes(it) && !kept.includes("snap"));
+    return `In the end, ${leaders.join(", and ") || "nobody leads"}. ${lost.length > 0 ? `The ${lost[0]} was accepted, but is in no log. ` : ""}`;
+}
+
 class Runner {
     #verdict = html("div", { class: "verdict", role: "status" });
     /** The text that the conversation belongs to. */
     #ran;
+    /** Whether a folded prediction keeps the story from running until the reader asks for that. */
+    #isHeld = false;
+    #shared = html("div", { class: "verdict", role: "note", hidden: "" });
 
     constructor(place, engine, key) {
         Object.assign(this, { place, key, id: place.dataset.story, name: place.dataset.story.split("-")[0] });
@@ -26,11 +44,11 @@ class Runner {
         this.undo = button("Undo", () => this.#change(() => this.editor.undo()));
         this.result = html("div", "result", this.#verdict, this.conversation.element);
         this.element = html("div", { class: "cluster", role: "group", tabindex: -1, "aria-label": `The story ${this.id}` },
-            html("ul", "questions", ...place.dataset.questions.split(" | ").map((it) => html("li", {}, ...withCode(it)))),
-            html("div", "source", this.editor.element, this.palette.element, html("div", "actions",
+            html("div", "questions", ...place.dataset.questions.split("\n").map(question)),
+            html("div", "source", this.#shared, this.editor.element, this.palette.element, html("div", "actions",
                 button("Run", () => this.#runAndShow(), { class: "main", title: "Ctrl+Enter" }),
                 this.undo,
-                button("Reset", () => this.#replace(text)),
+                button("Reset", () => this.#replace(this.#shared.hidden ? text : this.own)),
                 copyButton("Copy link", () => addressOf(encodeStory(this.id, this.editor.text))))),
             this.result,
             html("div", "tools",
@@ -48,12 +66,14 @@ class Runner {
     }
 
     begin(saved) {
-        this.editor.text = saved ?? this.original;
+        this.own = saved ?? this.original;
+        this.editor.text = this.own;
         this.#showControls();
         const folded = saved === null && this.#foldedPrediction();
         if (folded) {
-            const go = button("a prediction", () => folded.querySelector("summary").focus());
-            this.#say("idle", "A run would give away ", go, " that you have not unfolded. Guess first, or press Run.");
+            this.#isHeld = true;
+            const prediction = folded.previousElementSibling.textContent.split("Predict.").at(-1);
+            this.#say("idle", html("b", {}, "Guess first, then press Run."), prediction);
         } else {
             this.#run();
         }
@@ -66,6 +86,9 @@ class Runner {
             this.conversation.element.hidden = true;
             this.#say("bad", error);
         } else {
+            const back = button("Back to yours", () => this.#replace(this.own));
+            this.#shared.replaceChildren(html("p", {}, "This version is from a link. If you change it, it replaces yours. ", back));
+            this.#shared.hidden = [text, this.original].includes(this.own);
             this.editor.replace(text);
             this.#run();
         }
@@ -88,7 +111,9 @@ class Runner {
         keepingFocus(this.element, () => {
             edit();
             this.#edited();
-            this.#run();
+            if (!this.#isHeld) {
+                this.#run();
+            }
             if (line) {
                 this.editor.point(line);
             }
@@ -97,6 +122,7 @@ class Runner {
 
     #edited() {
         const { text } = this.editor;
+        [this.own, this.#shared.hidden] = [text, true];
         try {
             localStorage[text === this.original ? "removeItem" : "setItem"](this.key, text);
             if (location.hash.split(".")[1] === this.id) {
@@ -131,7 +157,7 @@ class Runner {
         const { text } = this.editor;
         const { steps, error, line } = this.ask({ text });
         this.editor.checkpoint();
-        this.#ran = steps && text;
+        [this.#ran, this.#isHeld] = [steps && text, false];
         this.#showControls();
         this.conversation.element.hidden = !steps;
         if (!steps) {
@@ -142,13 +168,15 @@ class Runner {
         const failed = steps.filter((it) => it.failure);
         const link = ({ lines: [first] }) => button(`line ${first}`, () => this.conversation.pickLine(first));
         const last = steps.at(-1);
+        const { picture } = this.ask({ text, after: [steps.length - 1, last.printed.length] });
+        const ending = picture && html("b", {}, outcome(steps, picture.nodes));
         if (last.error) {
             this.#say("bad", "The story stops in ", link(last), `: ${last.error}.`);
         } else if (failed.length > 0) {
-            const more = failed.length > 1 ? `, and ${failed.length - 1} more` : "";
-            this.#say("changed", "The story ran to its end. The assertion in ", link(failed[0]), ` fails${more}.`);
+            const more = failed.length > 1 ? `, and so did ${failed.length - 1} more` : "";
+            this.#say("changed", ending, "The assertion in ", link(failed[0]), ` expected something else${more}.`);
         } else {
-            this.#say("yes", "The story ran to its end, and no assertion fails.");
+            this.#say("", ending, "No assertion fails.");
         }
         this.editor.mark(steps.filter((it) => it.failure || it.error).map((it) => it.lines[0]));
         this.conversation.show(steps, text);
@@ -163,6 +191,19 @@ class Runner {
         }
     }
 }
+
+// Open stories make the page longer, so the browser alone would restore the wrong position. start.js reads this.
+addEventListener("pagehide", () => {
+    const ids = [...document.querySelectorAll(".runner:has(> [aria-expanded=true])")].map((it) => it.dataset.story);
+    const boxes = [...document.querySelector("main").children].map((it) => it.getBoundingClientRect());
+    const at = boxes.findIndex((it) => it.bottom > 0);
+    const unfolded = [...document.querySelectorAll("main > details")].map((it) => it.open);
+    try {
+        sessionStorage.setItem(`stories:${location.pathname}`, JSON.stringify({ ids, unfolded, at, top: boxes[at].top }));
+    } catch {
+        // Storage is blocked or full.
+    }
+});
 
 let styled;
 

@@ -101,9 +101,6 @@
         button.textContent = saved === null ? `Run and change ${name}` : `Run your version of ${name}`;
         button.ariaExpanded = false;
         button.onclick = () => (button.ariaExpanded === "true" ? button.ariaExpanded = false : show());
-        if (saved !== null && performance.getEntriesByType("navigation")[0]?.type === "reload") {
-            show();
-        }
         return show;
     }
 
@@ -125,4 +122,16 @@
     }
     addEventListener("hashchange", followLink);
     followLink();
+
+    async function reopenStories() {
+        const key = `stories:${location.pathname}`;
+        const last = JSON.parse(sessionStorage.getItem(key));
+        sessionStorage.removeItem(key);
+        if (last && performance.getEntriesByType("navigation")[0].type !== "navigate") {
+            document.querySelectorAll("main > details").forEach((it, at) => { it.open = last.unfolded[at]; });
+            await Promise.all(last.ids.map((id) => stories.get(id)()));
+            scrollBy(0, document.querySelector("main").children[last.at].getBoundingClientRect().top - last.top);
+        }
+    }
+    addEventListener("load", () => reopenStories().catch(() => {}));
 })();

@@ -12,7 +12,7 @@ const MAX_DOWNLOAD = 300_000;
 async function openStory({ page, screen }, id) {
     const place = page.locator(`[data-story="${id}"]`);
     await place.locator('> button').evaluate((it) => it.ariaExpanded === 'true' || (it.focus(), it.click()));
-    await place.locator('.verdict > p').waitFor();
+    await place.locator('.result p').first().waitFor();
     return Object.assign(new Cluster(), { page, place, input: screen.input, field: place.locator('textarea') });
 }
 
@@ -29,7 +29,7 @@ async function runEveryStory(visit) {
         await story.press('Run');
         assert.deepEqual(await story.find('.printed').allTextContents(), await story.place.evaluate(printedByModule), `${id} shows other lines`);
         // Only a story on a flawed program has a description after its name.
-        await story.shows(id.includes('-') ? 'The assertion in' : 'no assertion fails', '.verdict');
+        await story.shows(id.includes('-') ? 'The assertion in' : 'No assertion fails', '.verdict');
     }
 }
 
@@ -38,10 +38,10 @@ async function electAnotherNode(visit) {
     const downloads = () => requests.filter((url) => /\/playground-\w+\//.test(url));
     assert.deepEqual(downloads(), [], 'the module is loaded before its first use');
     const story = await openStory(visit, 'an_election');
-    await story.shows('would give away', '.verdict');
+    await story.shows('How many answers does it wait for', '.verdict');
     assert.equal(await story.find('.printed').count(), 0, 'a folded prediction is given away');
 
-    for (const key of ['Tab', 'Control+Home', 'ArrowDown', 'End', ...Array(3).fill('ArrowLeft'), 'Backspace', '3', 'End', ...'//s?', 'Control+Enter']) {
+    for (const key of ['Tab', 'Tab', 'Tab', 'Control+Home', 'ArrowDown', 'End', ...Array(3).fill('ArrowLeft'), 'Backspace', '3', 'End', ...'//s?', 'Control+Enter']) {
         await page.keyboard.press(key);
     }
     assert.equal(await story.nodes('leader'), 'n3', 'typing does not change the story');
@@ -67,6 +67,7 @@ async function loseACommandWithoutTyping(visit) {
     }
     await story.shows('node 1: t2 leader [4 t2 -] [5 t2 10]?', '.lines');
     await story.shows('node 1: t3 follower [4 t2 -] [5 t3 -]', '[aria-selected=true]');
+    await story.shows('node 3 leads term 3. The 10 was accepted, but is in no log.', '.verdict');
     assert.equal(await visit.page.evaluate(() => document.documentElement.scrollWidth), visit.screen.width, 'the page scrolls sideways');
     (await colourFaults(visit.page)).forEach(visit.tell);
 }
@@ -91,9 +92,21 @@ async function keepAndShareAnEdit(visit) {
         await shared.openLink(new URL(link).hash.slice(0, -1));
         await shared.shows('incomplete', '.verdict');
         // Readers keep links, so this one must go on working.
+        await shared.field.fill('// Mine');
         await shared.openLink('s1.a_split_vote.bGV0IG11dCBjbHVzdGVyID0gQ2x1c3Rlcjo6b2ZfdGhyZWUoKT87IGNsdXN0ZXIudGltZV9vdXQoMyk_Ow.61');
         assert.equal(await shared.nodes('candidate'), 'n3', 'an old link fails');
+        await shared.press('Reset');
+        assert.equal(await shared.field.inputValue(), '// Mine', 'a link costs the reader their own version');
     });
+}
+
+async function keepThePlace(visit) {
+    await (await openStory(visit, 'an_election')).press('Run');
+    const heading = visit.page.locator('#the-repair');
+    await heading.evaluate((it) => scrollBy(0, it.getBoundingClientRect().top - 200));
+    await visit.page.reload();
+    await visit.page.locator('.runner textarea').waitFor();
+    assert.ok(Math.abs((await heading.boundingBox()).y - 200) < 30, 'a reload loses the reading position');
 }
 
 const keepAnEditWithFullStorage = (visit) => keepAndShareAnEdit(visit);
@@ -106,6 +119,7 @@ export const checks = ({ withStories }) => [
     ...withStories.map((path) => [path, LAPTOP, runEveryStory]),
     [PAGE, KEYBOARD, electAnotherNode],
     [PAGE, { ...NARROW, isFile: true }, loseACommandWithoutTyping],
+    [PAGE, PHONE, keepThePlace],
     [PAGE, PHONE, keepAndShareAnEdit],
     [PAGE, LAPTOP, keepAnEditWithFullStorage],
 ];

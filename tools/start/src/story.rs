@@ -11,7 +11,7 @@ const DIRECTIVE: &str = "{{#run ";
 /// The only story that is not in `stories.rs`: a beginning for the reader's own.
 const BLANK: (&str, &str) = ("my_story", "let mut cluster = Cluster::led_by_node_1()?;");
 
-/// What a `{{#run ID | QUESTION}}` runs.
+/// What a `{{#run ID …}}` runs.
 #[derive(Debug, Hash)]
 #[non_exhaustive]
 pub struct Story {
@@ -42,7 +42,7 @@ impl Story {
                     continue;
                 };
                 let wrong = |why| io::Error::other(format!("{}:{number}: {why}", page.file));
-                let id = argument.split([' ', '|', '}']).next().unwrap_or_default();
+                let id = argument.split([' ', '}']).next().unwrap_or_default();
                 if stories.iter().any(|it| it.id == id) {
                     return Err(wrong(format!("another story has the id `{id}`")));
                 }

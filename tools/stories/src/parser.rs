@@ -161,6 +161,9 @@ impl Parser<'_> {
         if !self.has_cluster {
             return Err(BEGINNING.into());
         }
+        if arguments(pattern, &[words, &["?"]].concat()).is_some() {
+            return Err(format!("`{name}` can fail, so put a `?` after its `)`."));
+        }
         let Some(arguments) = arguments(pattern, words) else {
             let example = context.replace("{}", pattern);
             let example = (PLACEHOLDERS.iter()).fold(example, |text, it| text.replace(it.0, it.1));
@@ -169,7 +172,7 @@ impl Parser<'_> {
             } else {
                 ""
             };
-            return Err(format!("Write it like this{range}: `{example};`"));
+            return Err(format!("Follow this example{range}: `{example};`"));
         };
         let is_empty = *name == "new" && arguments.size == 0;
         if is_empty || arguments.size > MAX_NODES as u64 || arguments.group.len() > MAX_NODES {

@@ -58,7 +58,14 @@ macro_rules! adapt {
 
                 pub fn step(&mut self, message: raft_kernel::Message) -> Result<()> {
                     crate::transcript::count_message()?;
-                    self.0.step(message)
+                    let is_request = matches!(message.body.name(), "RequestVote" | "RequestPreVote");
+                    let is_newer = message.term > self.raft().term();
+                    self.0.step(message)?;
+                    let raft = self.raft();
+                    if is_request && is_newer && raft.leader().is_some() && !raft.has_ready() {
+                        crate::transcript::mark_ignored();
+                    }
+                    Ok(())
                 }
 
                 pub fn settle(&mut self) -> Result<()> {

@@ -12,6 +12,7 @@ use crate::transcript::TRANSCRIPT;
 pub(crate) struct Step {
     lines: (usize, usize),
     printed: Vec<String>,
+    ignored: Vec<usize>,
     /// The values of a failed assertion. Unlike `cargo test`, the story goes on.
     failure: Option<String>,
     /// The error that has ended the story.
@@ -34,6 +35,7 @@ pub(crate) fn run(
         steps.push(Step {
             lines: statement.lines,
             printed: TRANSCRIPT.with_borrow_mut(|it| std::mem::take(&mut it.lines)),
+            ignored: TRANSCRIPT.with_borrow_mut(|it| std::mem::take(&mut it.ignored)),
             error: result.as_ref().err().map(ToString::to_string),
             failure: result.ok().flatten(),
         });

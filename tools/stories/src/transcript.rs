@@ -8,6 +8,8 @@ use crate::{MAX_MESSAGES, MAX_TICKS, Result};
 pub(crate) struct Transcript {
     /// What the current statement has printed.
     pub(crate) lines: Vec<String>,
+    /// Those of the lines, counted from 1, that ask in vain for the vote of a node with a leader.
+    pub(crate) ignored: Vec<usize>,
     /// For a picture: the number of those lines after which no message is delivered.
     pub(crate) pause_after: Option<usize>,
     messages: usize,
@@ -20,6 +22,10 @@ thread_local! {
 
 pub(crate) fn print(line: std::fmt::Arguments<'_>) {
     TRANSCRIPT.with_borrow_mut(|it| it.lines.push(line.to_string()));
+}
+
+pub(crate) fn mark_ignored() {
+    TRANSCRIPT.with_borrow_mut(|it| it.ignored.push(it.lines.len()));
 }
 
 /// Fails if the message must not be delivered.

@@ -20,6 +20,7 @@ fn what_is_not_understood_gets_its_line_and_a_hint() {
     for (text, hint) in [
         ("cluster.tick(1)?\ncluster.tick(1)?;", "`cluster.tick(1)?;`"),
         ("cluster.tick(1)?", "End it with `;`"),
+        ("cluster.tick(3);", "put a `?`"),
         ("Timeout(2);", "`cluster.time_out(1)?;`"),
         ("cluster.talk(&[1 2])?;", "`cluster.talk(&[1, 2])?;`"),
         ("cluster.propose(1, 256)?;", "0 to 255"),
@@ -71,4 +72,12 @@ fn the_picture_follows_an_entry_from_message_to_message() {
     assert_eq!(after(1), ["stored", "stored", "empty"]);
     assert_eq!(after(2), ["stored", "stored", "writing"]);
     assert_eq!(after(3), ["committed", "stored", "writing"]);
+}
+
+#[test]
+fn only_a_node_that_trusts_its_leader_is_said_to_ignore_a_candidate() {
+    let ask = |id| format!("cluster.time_out({id})?; cluster.talk(&[2, 3])?;");
+    let steps = &run("my_story", &(ask(2) + &ask(3)))["steps"];
+    assert_eq!(steps[2]["ignored"], json!([1]));
+    assert_eq!(steps[4]["ignored"], json!([]));
 }
