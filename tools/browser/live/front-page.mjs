@@ -33,6 +33,12 @@ async function crashTheLeader(visit) {
     await passUntil(cluster.find('.disc', `${leader} follower x = 2`), 'the old leader does not catch up');
 }
 
+async function findTheTour({ page, screen }) {
+    await page.evaluate(settled);
+    const { y, height } = await page.locator('main a[href$="tour/copies.html"]:visible').first().boundingBox();
+    assert.ok(y + height <= screen.height, 'the first screen has no link to the tour');
+}
+
 async function closeTheSidebar({ page }) {
     await page.evaluate(settled);
     const box = await page.locator('#mdbook-sidebar').boundingBox();
@@ -56,6 +62,7 @@ async function weigh(visit) {
 export const checks = () => [
     ['index.html', moving(LAPTOP), crashTheLeader],
     ['index.html', moving(SHORT), crashTheLeader],
+    ['index.html', SHORT, findTheTour],
     ['index.html', LAPTOP, weigh],
     ...['index.html', ARCADE].map((name) => [name, LAPTOP, closeTheSidebar]),
 ];
