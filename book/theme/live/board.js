@@ -3,7 +3,7 @@
 // A subclass has an `element`, `choose(script)`, which sets `game`, and `describe(at)`, which returns
 // the `marks` and the `parts` of the report for a frame.
 
-import { animate } from "./animation.js";
+import { animate, phasesOf } from "./animation.js";
 import { button, html, keepingFocus, reducedMotion } from "./dom.js";
 import { decodeGame, isFirstVisit, remember } from "./links.js";
 import { otherSides } from "./menu.js";
@@ -37,6 +37,8 @@ export class Board {
         heal: button("Heal", () => this.make("heal"), { title: "Heal the network" }),
     };
     animation = new AbortController();
+    /** Whether a story's step is playing. Its remaining moves are ahead of the game's position. */
+    isMidStep = false;
     /** The index of the frame on the screen, or -1 while the state before the move is still there. */
     #frame = 0;
 
@@ -116,7 +118,8 @@ export class Board {
     animate(move, before) {
         this.#frame = -1;
         keepingFocus(this.element, () => this.showControls(false));
-        animate(this.picture, { move, before, frames: this.game.result.frames }, (at) => this.#show(at), this.animation.signal);
+        const { frames } = this.game.result;
+        animate([...phasesOf(this.picture, { move, before, frames }, (it) => this.show(frames.indexOf(it)))], this.animation.signal);
     }
 
     make(move) {
@@ -131,28 +134,39 @@ export class Board {
         this.jump(() => this.play(this.game.made.slice(0, -1)));
     }
 
-    /** Ends any animation, and shows the frame with this index. */
-    finish(at = this.game.result.frames.length - 1) {
+    /** Ends any animation, and shows its result, or the frame with this index. */
+    finish(at) {
+        if (this.isMidStep && at === undefined) {
+            this.isMidStep = false;
+            this.game.go(this.game.moves.length);
+        }
         this.animation.abort();
         this.animation = new AbortController();
-        this.#show(at);
+        this.show(at ?? this.game.result.frames.length - 1);
     }
 
     /** Cuts the last move short at a frame, so that its messages stay on their way. */
     #freeze(at) {
         const { made, result } = this.game;
         const rounds = Math.max(at, 0);
+        this.isMidStep = false;
         this.jump(() => rounds < result.frames.length - 1
             && this.game.play([...made.slice(0, -1), `${made.at(-1).split("/")[0]}/${rounds}`]));
     }
 
     #pressNode(id, anchor) {
-        this.finish();
-        const { nodes, groups, harm } = this.game.frame;
+        // A step's result may be many moves away, so the reader takes over from what is on the screen.
+        this.finish(this.isMidStep ? this.#frame : undefined);
+        const { nodes, groups, harm } = this.game.result.frames[this.#frame];
         if (harm) {
             this.picture.menu.open(anchor, "This run is over.", [["Undo the last move", true]], (it) => it && this.undo());
         } else {
-            this.picture.menu.open(anchor, `n${id}`, movesOf(nodes[id - 1], groups), (move) => move && this.make(move));
+            this.picture.menu.open(anchor, `n${id}`, movesOf(nodes[id - 1], groups), (move) => {
+                if (move && this.isMidStep) {
+                    this.#freeze(this.#frame);
+                }
+                return move ? this.make(move) : this.isMidStep && this.finish();
+            });
         }
     }
 
@@ -185,10 +199,10 @@ export class Board {
         heal.hidden = Boolean(frame.harm) || frame.groups.length === 1;
     }
 
-    #show(at) {
+    show(at) {
         this.#frame = at;
         const frame = this.game.result.frames[at];
-        const isLast = frame === this.game.frame;
+        const isLast = frame === this.game.frame && !this.isMidStep;
         const { marks, parts } = this.describe(at, isLast);
         this.element.classList.toggle("rule-on", this.game.isRuleOn);
         // Screen readers wait until the move is complete.
@@ -196,7 +210,10 @@ export class Board {
         keepingFocus(this.element, () => {
             this.showControls(isLast);
             this.picture.show(frame, marks);
-            this.report.replaceChildren(...parts.filter(Boolean));
+            // A step keeps one sentence, which a screen reader should not repeat for each frame.
+            if (parts[0] !== this.report.firstChild || parts.length > 1) {
+                this.report.replaceChildren(...parts.filter(Boolean));
+            }
         });
         this.report.scrollTop = 0;
     }

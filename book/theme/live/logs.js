@@ -27,9 +27,19 @@ export class Logs {
     #scroller = html("div", { class: "rows", tabindex: 0, role: "group", "aria-label": "The logs" });
     element = html("div", "logs", this.#scroller);
 
+    /** Strikes out the cells at these pairs of a row and a column, and fades them as `part` nears 1. */
+    strike(cells, part) {
+        for (const [row, column] of cells) {
+            const entry = this.#scroller.firstChild.rows[row + 1].cells[column + 1];
+            entry.classList.add("deleted");
+            entry.style.setProperty("--fade", 1 - part ** 4);
+        }
+    }
+
     show({ nodes, indexes }, marks) {
         this.element.hidden = !indexes;
         const scroller = this.#scroller;
+        scroller.querySelectorAll(".deleted").forEach((it) => it.classList.remove("deleted"));
         const table = () => {
             const heads = indexes.map((index) => html("th", { scope: "col" }, String(index)));
             return [html("table", {}, html("tr", "indexes", html("td", {}, "log"), ...heads), ...nodes.map((it) => row(it, marks)))];

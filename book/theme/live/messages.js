@@ -90,7 +90,7 @@ export class Messages {
             const away = Math.min(Math.abs(progress - MIDWAY) * 2, 1);
             const part = 0.15 * away + 0.85 * away ** 3;
             const { x, y } = between(spot, progress < MIDWAY ? from : message.lost ? spot : to, part);
-            element.style.transform = `translate(${x - spot.x}px, ${y - spot.y}px) scale(${1 - 0.8 * part ** 2})`;
+            element.style.transform = `translate(${x - spot.x}px, ${y - spot.y}px) scale(${progress === 1 ? 0 : 1 - 0.8 * part ** 2})`;
         }
     }
 }

@@ -1,14 +1,38 @@
 // The stage of a tour page. It shows the step whose passage the reader has scrolled to.
 
+import { animate, phasesOf } from "./animation.js";
 import { Board } from "./board.js";
 import { button, html, mount, reducedMotion } from "./dom.js";
 import { loadEngine } from "./engine.js";
 import { Game } from "./game.js";
-import { copyButton, remember } from "./links.js";
+import { copyButton, isFirstVisit, remember } from "./links.js";
 import { conclusion, narration } from "./report.js";
 
+/** Milliseconds for which an event stays on the stage, and for a whole step at most. */
+const EVENT = 700;
+const LONGEST_STEP = 7000;
+/** A reader who leaves a passage within this many milliseconds is scrolling fast. */
+const GLANCE = 300;
+/** Successive screens of text share this many pixels, so a line that is cut off on one is whole on the next. */
+const OVERLAP = 36;
+
+/** What a frame shows, apart from its messages. */
+const stateOf = ({ picture, groups }) => JSON.stringify([picture.nodes, picture.clients, groups]);
+
+/** Leaves out the closing rounds of a move that change nothing, and heartbeats until terms are explained. */
+function essential(frames, hides) {
+    const last = frames.at(-1);
+    const isIdle = (it) => last.messages.length === 0 && stateOf(it) === stateOf(last) && !it.messages.some(({ rejects }) => rejects);
+    const isUnexplained = (it) => hides.includes("terms") && it.messages.some(({ kind }) => kind.startsWith("Heartbeat"));
+    return frames.filter((it, at) => it === last || !(isUnexplained(it) || (at > 0 && frames.slice(at).every(isIdle))));
+}
+
 class Story extends Board {
+    /** The reader's passage, or -1 in the text before the first one. */
+    #reading;
+    #enteredAt = -Infinity;
     #at = 0;
+    #sentence;
     /** For each passage, the game in which the reader has taken over. Scrolling loses none. */
     #own = new Map();
 
@@ -17,33 +41,93 @@ class Story extends Board {
         this.steps = JSON.parse(place.dataset.steps);
         this.passages = [...place.parentNode.querySelectorAll(".passage")];
         this.starts = this.passages.map((it) => it.previousElementSibling.closest("h2") ?? it);
-        this.previous = button("↑", () => this.#turn(-1), { "aria-label": "Previous step" });
-        this.next = button("↓", () => this.#turn(1), { class: "main", "aria-label": "Next step" });
-        const back = button("Back to the story", () => this.#own.delete(this.#at) && this.#tell(this.#at));
+        this.previous = button("↑", () => this.#goBack(), { "aria-label": "Go back" });
+        this.next = button("↓", () => this.#readOn(), { class: "main", "aria-label": "Read on" });
+        const back = button("Back to the story", () => this.#own.delete(this.#at) && this.#tell(this.#reading));
         this.element = mount(place, "The story", [
             this.picture.element,
             this.report,
             html("div", "actions turns", this.previous, this.next),
             html("div", "actions moves", ...Object.values(this.buttons)),
             html("div", "tools", back, copyButton("Copy link", () => location.href)),
-        ], (key) => this.picture.shortcut(key));
+        ], (key) => (key === "r" ? () => this.#playStep() : this.picture.shortcut(key)));
         this.#tell(this.#passage());
+        if (this.#reading === 0 && isFirstVisit && !location.hash && !reducedMotion.matches) {
+            this.#playStep();
+        }
         this.followLinks();
-        addEventListener("scroll", () => this.#passage() !== this.#at && this.#tell(this.#passage()));
+        addEventListener("scroll", () => this.#followScroll());
+        // A link to the next heading is a jump too.
+        addEventListener("hashchange", () => document.querySelector(":target") && this.#tell(this.#passage()));
+    }
+
+    #pixels(property) {
+        return parseFloat(getComputedStyle(this.place).getPropertyValue(property));
     }
 
     #passage() {
-        const cue = parseFloat(getComputedStyle(this.place).getPropertyValue("--cue"));
-        return Math.max(0, this.starts.findLastIndex((it) => it.getBoundingClientRect().top < cue));
+        const cue = this.#pixels("--cue");
+        return this.starts.findLastIndex((it) => it.getBoundingClientRect().top < cue);
     }
 
-    #turn(by) {
-        this.starts[this.#at + by].scrollIntoView();
-        this.#tell(this.#at + by);
+    #followScroll() {
+        const [passage, now] = [this.#passage(), performance.now()];
+        if (passage === this.#reading + 1 && now - this.#enteredAt > GLANCE) {
+            this.#advance();
+            this.#enteredAt = now;
+        } else if (passage !== this.#reading) {
+            this.#tell(passage);
+            this.#enteredAt = now;
+        }
     }
 
-    #tell(at) {
-        const { cluster, off, hides, moves } = this.steps[at];
+    /** Scrolls by this distance, but by no more than the text that the stage leaves in view. */
+    #scroll(distance) {
+        const room = innerHeight - this.#pixels("--reading") - OVERLAP;
+        scrollBy({ top: Math.max(-room, Math.min(distance, room)), behavior: reducedMotion.matches ? "instant" : "smooth" });
+    }
+
+    /** Shows the rest of the passage, or else the next step, or else the text after the story. */
+    #readOn() {
+        const [story, next] = [this.place.parentNode, this.starts[this.#reading + 1]];
+        const blocks = [...story.children];
+        const last = blocks.slice(0, next && blocks.indexOf(next)).findLast((it) => it !== this.place && it.offsetHeight > 0);
+        const unread = last.getBoundingClientRect().bottom - innerHeight;
+        if (unread > 0) {
+            // Going farther could hide a quiz's question, or start the step that answers it.
+            this.#scroll(Math.max(unread + 2, OVERLAP));
+        } else if (next) {
+            next.scrollIntoView();
+            this.#advance();
+        } else {
+            scrollBy(0, story.getBoundingClientRect().bottom - OVERLAP);
+        }
+    }
+
+    /** Goes towards the start of the passage, and from there to the previous one. */
+    #goBack() {
+        const above = this.#pixels("--reading") - this.starts[this.#at].getBoundingClientRect().top;
+        if (above > OVERLAP / 2) {
+            this.#scroll(-above);
+        } else if (this.#at > 0) {
+            this.starts[this.#at - 1].scrollIntoView();
+            this.#tell(this.#at - 1);
+        } else {
+            scrollTo(0, 0);
+        }
+    }
+
+    #advance() {
+        this.#tell(this.#reading + 1);
+        if (!reducedMotion.matches) {
+            this.#playStep();
+        }
+    }
+
+    /** Shows the result of a passage's step. */
+    #tell(passage) {
+        const at = Math.max(passage, 0);
+        const { cluster, off, hides, moves, says } = this.steps[at];
         const [before, own] = [this.game, this.#own.get(at)];
         this.picture.menu.close();
         if (own || location.hash.startsWith(`#b1.${before?.script.name}.`)) {
@@ -52,14 +136,54 @@ class Story extends Board {
         this.game = own ?? new Game(this.engine, this.scripts.find((it) => it.name === cluster), !off, hides);
         if (!own) {
             this.game.play(moves);
-            // The sentence is about the result, so the picture does not linger on the way there.
-            this.game.result.frames = [this.game.frame];
         }
-        [this.#at, this.slow.checked] = [at, false];
+        const count = `${at + 1}/${this.steps.length}`;
+        const replay = moves.length > 0 && button(`↻ ${count}`, () => this.#playStep(), { title: "Play again (R)", "aria-label": `Replay step ${count}` });
+        this.#sentence = html("p", "sentence", html("b", "count", replay || count, " "), this.#warning(), says);
+        [this.#reading, this.#at, this.slow.checked] = [passage, at, false];
         this.finish();
-        if (!own && before?.made.every((move, index) => move === moves[index]) && !reducedMotion.matches) {
-            this.animate("", before.frame);
+    }
+
+    /** Returns the step that the current one continues, which after a rewind is not the previous one. */
+    #origin() {
+        const step = this.steps[this.#at];
+        const boardOf = ({ cluster }) => JSON.stringify(this.scripts.find((it) => it.name === cluster).board);
+        return this.steps.slice(0, this.#at).findLast((it) => (
+            boardOf(it) === boardOf(step) && (step.off || !it.off) && it.moves.every((move, at) => move === step.moves[at])
+        ));
+    }
+
+    #playStep() {
+        const [{ game }, origin] = [this, this.#origin()];
+        const start = origin?.moves.length ?? 0;
+        if (this.#own.has(this.#at) || start === game.moves.length) {
+            return;
         }
+        this.finish();
+        const end = game.moves.length;
+        // After a rewind, the reader needs time to see where the step starts.
+        const phases = [{ duration: origin && origin === this.steps[this.#at - 1] ? EVENT / 2 : EVENT }];
+        game.go(start);
+        for (let position = start + 1; position <= end; position += 1) {
+            const before = game.frame;
+            game.go(position);
+            const { result, made, hides } = game;
+            const isResult = (frame) => position === end && frame === result.frames.at(-1);
+            const restAfter = (frame, previous) => (isResult(frame) || stateOf(frame) === stateOf(previous) ? 0 : EVENT);
+            phases.push(...phasesOf(this.picture, { move: made.at(-1), before, frames: essential(result.frames, hides), restAfter }, (frame) => {
+                Object.assign(game, { position, result });
+                this.isMidStep = !isResult(frame);
+                this.show(result.frames.indexOf(frame));
+            }));
+        }
+        game.go(start);
+        this.isMidStep = true;
+        this.show(game.result.frames.length - 1);
+        animate(phases, this.animation.signal, LONGEST_STEP, (part) => this.report.style.setProperty("--played", `${part * 100}%`));
+    }
+
+    #warning() {
+        return !this.game.isRuleOn && html("b", "off", "Not yet Raft: ");
     }
 
     choose(script) {
@@ -77,19 +201,16 @@ class Story extends Board {
         super.showControls();
         this.element.classList.toggle("own", this.#own.has(this.#at));
         this.element.classList.toggle("untouched", this.#at === 0);
-        this.previous.disabled = this.#at === 0;
-        this.next.disabled = this.#at === this.steps.length - 1;
         this.passages.forEach((it, at) => it.classList.toggle("current", at === this.#at));
     }
 
     describe(at, isLast) {
         const { game, steps } = this;
-        const off = !game.isRuleOn && html("b", "off", "Not yet Raft: ");
         if (this.#own.has(this.#at)) {
-            return { marks: game.result.frames[at].harm?.marks, parts: [isLast && conclusion(game) || off, ...narration(game, at)] };
+            return { marks: game.result.frames[at].harm?.marks, parts: [isLast && conclusion(game) || this.#warning(), ...narration(game, at)] };
         }
-        const { marks, says } = steps[this.#at];
-        return { marks, parts: [html("p", "sentence", html("b", "count", `${this.#at + 1}/${steps.length} `), off, says)] };
+        // The marks are about the result. Earlier, another entry may be in their place.
+        return { marks: isLast ? steps[this.#at].marks : [], parts: [this.#sentence] };
     }
 }
 

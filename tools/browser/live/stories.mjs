@@ -2,12 +2,14 @@
 
 import assert from 'node:assert/strict';
 import { ANSWERS } from './answers.mjs';
-import { pass } from './clock.mjs';
+import { pass, passUntil } from './clock.mjs';
 import { Cluster } from './cluster.mjs';
 import { checkLegibility, checkSizes, checkTogether } from './legibility.mjs';
-import { KEYBOARD, LAPTOP, moving, SHORT } from './screens.mjs';
+import { KEYBOARD, LAPTOP, moving, PHONE, SHORT } from './screens.mjs';
 
 const LOG = 'tour/log.html';
+const SMALL = { ...PHONE, width: 360, height: 640 };
+const LANDSCAPE = { ...PHONE, width: 667, height: 375 };
 
 /** Releases have handed out such links. Each has a text that its last move leads to. */
 const RELEASED = [
@@ -21,6 +23,16 @@ const RELEASED = [
     ['clients', 'b1.unknown-outcome.on.crash-1.restart-1.2', 'n1 restarts in term 1'],
     ['safety', 'b1.all-rules.on.isolate-1.timeout-3.2', 'leader of term 2'],
     ['safety', ANSWERS[6].link.replace('.off.', '.on.'), 'n1 keeps Ben waiting.'],
+];
+
+const AT_REST = '.report[aria-busy=false]';
+
+/** A page, a step's number, and what must appear in this order while it plays. */
+const PLAYED = [
+    ['copies', 1, [['.message', 'store x=1'], ['.message', 'got it']]],
+    ['commit', 2, [['.apart', 'n1'], ['.leader:not(.apart)', 'n1'], ['.candidate', 'n3'], ['.message', '✓ vote'], ['.leader', 'n3']]],
+    ['log', 11, [['.deleted', 'x=3'], ['.deleted', 'x=4']]],
+    ['clients', 4, [['.down', 'n2'], ['.candidate', 'n3']]],
 ];
 
 async function openStory(visit) {
@@ -73,11 +85,86 @@ async function readTheStory(visit) {
     assert.ok(heights.every((it) => it > 50) && !await story.place.isVisible(), 'print does not replace the stage by still pictures');
 }
 
+/** Runs in the page. Taps ↓ to the end and ↑ back. Returns the words that ↓ never shows, and the steps on each way. */
+async function tapBothWays(place) {
+    const [up, down] = place.querySelectorAll('.turns > button');
+    const texts = document.createTreeWalker(place.parentNode, NodeFilter.SHOW_TEXT);
+    let unseen = [];
+    for (let text = texts.nextNode(); text; text = texts.nextNode()) {
+        const isProse = text.parentNode.checkVisibility() && !text.parentNode.closest('.live, .passage');
+        for (const { index, 0: word } of isProse ? text.data.matchAll(/\S+/g) : []) {
+            unseen.push(new Range());
+            unseen.at(-1).setStart(text, index);
+            unseen.at(-1).setEnd(text, index + word.length);
+        }
+    }
+    const isShown = (word) => [...word.getClientRects()].every(({ x, width, top, bottom }) => top >= 0 && bottom <= innerHeight
+        && [top + 1, bottom - 1].every((y) => document.elementFromPoint(x + width / 2, y)?.matches('.story, .story :not(.live, .live *)')));
+    async function tap(button) {
+        const steps = new Set();
+        for (let before, taps = 0; before !== scrollY && taps < 200; taps += 1) {
+            await new Promise(requestAnimationFrame);
+            unseen = unseen.filter((word) => button === up || !isShown(word));
+            steps.add(Number(/\d+/.exec(place.querySelector('.count').textContent)));
+            before = scrollY;
+            // On a phone, the reader first has to scroll to the stage.
+            const below = button === down && down.getBoundingClientRect().bottom - innerHeight;
+            await (below > 1 ? scrollBy(0, Math.min(below, 200)) : button.click());
+        }
+        return [...steps];
+    }
+    scrollTo(0, 0);
+    return { words: unseen.length, forth: await tap(down), back: await tap(up), skipped: unseen.map(String) };
+}
+
+async function tapThrough(visit) {
+    const story = await openStory(visit);
+    const { words, forth, back, skipped } = await story.place.evaluate(tapBothWays);
+    assert.ok(words > 0 && skipped.length === 0, `↓ skips ${skipped.length} of ${words} words: ${skipped.slice(0, 8).join(' ')}`);
+    const all = story.steps.map((_, at) => at + 1);
+    assert.deepEqual([forth, back.reverse()], [all, all], '↓ or ↑ skips a step');
+}
+
+async function watchAStep(visit) {
+    const { page } = visit;
+    const story = await openStory(visit);
+    const [, number, events] = PLAYED.find(([name]) => page.url().endsWith(`/${name}.html`));
+    const arrive = number === 1 ? () => story.press('↓') : () => scrollTo(page, number - 1);
+    await (number > 1 && scrollTo(page, number - 2));
+    await pass(page, 500);
+    for (const start of [arrive, () => story.press('↻.*'), () => page.keyboard.press('r')]) {
+        await start();
+        for (const event of events) {
+            await passUntil(story.find(...event), `step ${number} never shows ${event.join(' ')}`, 100);
+            assert.equal(await story.find(`:is(.marked, ${AT_REST})`).count(), 0, 'a playing step looks finished');
+        }
+        assert.equal(await pass(page, 4000), 0, 'the step does not end');
+        await story.shows(story.steps[number - 1].says, AT_REST);
+    }
+}
+
+async function takeOverMidStep(visit) {
+    const story = await openStory(visit);
+    await scrollTo(visit.page, 1);
+    for (const [target, choice, moves] of [[['.disc', 'candidate'], 'Crash', 'crash-3'], [['.message', '✓ vote'], 'Drop', 'drop-2-3-1']]) {
+        await story.press('↻.*');
+        await passUntil(story.find('.message', '✓ vote'), 'no vote travels', 100);
+        await pass(visit.page, 400);
+        await story.press(story.find(...target));
+        await story.choose(choice);
+        await pass(visit.page, 9000);
+        assert.ok(visit.page.url().includes(`timeout-3.deliver_1.${moves}.`), `"${choice}" does not continue from the picture`);
+        await story.press('Back to the story');
+    }
+}
+
 async function takeOver(visit) {
     const { page } = visit;
     const story = await openStory(visit);
     await story.button('↓').focus();
-    await story.press('↓');
+    for (let taps = 0; taps < 5 && await story.find('.count', '2/').count() === 0; taps += 1) {
+        await story.press('↓');
+    }
     await story.shows(story.steps[1].says);
     assert.equal(await page.locator('.passage').nth(1).getAttribute('class'), 'drawing passage current');
     await story.make('crash 2');
@@ -101,6 +188,7 @@ async function scrollDuringAnAnimation(visit) {
     for (const at of [1, 2, 3, 8]) {
         await scrollTo(visit.page, at);
         await story.shows(story.steps[at].says);
+        assert.ok(at === 1 || await story.find(AT_REST).count(), `fast scrolling plays step ${at + 1}`);
     }
     assert.equal(await pass(visit.page, 2000), 0, 'the stage does not come to rest');
     await story.shows('✗ refused', '.message');
@@ -120,9 +208,12 @@ export const checks = ({ sampled }) => [
     ...sampled('story').flatMap((name) => [
         [name, SHORT, readTheStory],
         [name, LAPTOP, readTheStory],
+        ...[SMALL, PHONE, LANDSCAPE, LAPTOP].map((screen) => [name, screen, tapThrough]),
         [name, LAPTOP, openReleasedLinks],
     ]),
-    [LOG, { ...SHORT, width: 667, height: 375 }, readTheStory],
+    ...PLAYED.map(([name]) => [`tour/${name}.html`, moving(SHORT), watchAStep]),
+    ['tour/commit.html', moving(SHORT), takeOverMidStep],
+    [LOG, LANDSCAPE, readTheStory],
     [LOG, SHORT, takeOver],
     [LOG, { ...KEYBOARD, isFile: true }, takeOver],
     [LOG, moving(LAPTOP), scrollDuringAnAnimation],
