@@ -50,7 +50,7 @@ class Story extends Board {
             html("div", "actions turns", this.previous, this.next),
             html("div", "actions moves", ...Object.values(this.buttons)),
             html("div", "tools", back, copyButton("Copy link", () => location.href)),
-        ], (key) => (key === "r" ? () => this.#playStep() : this.picture.shortcut(key)));
+        ], (key) => this.picture.shortcut(key));
         this.#tell(this.#passage());
         if (this.#reading === 0 && isFirstVisit && !location.hash && !reducedMotion.matches) {
             this.#playStep();
@@ -138,25 +138,29 @@ class Story extends Board {
             this.game.play(moves);
         }
         const count = `${at + 1}/${this.steps.length}`;
-        const replay = moves.length > 0 && button(`↻ ${count}`, () => this.#playStep(), { title: "Play again (R)", "aria-label": `Replay step ${count}` });
+        const replay = this.#firstPlayed(at) < moves.length && button(`↻ ${count}`, () => this.#playStep(), { title: "Play again", "aria-label": `Replay step ${count}` });
         this.#sentence = html("p", "sentence", html("b", "count", replay || count, " "), this.#warning(), says);
         [this.#reading, this.#at, this.slow.checked] = [passage, at, false];
         this.finish();
     }
 
-    /** Returns the step that the current one continues, which after a rewind is not the previous one. */
-    #origin() {
-        const step = this.steps[this.#at];
+    /** Returns the step that this one continues, which after a rewind is not the previous one. */
+    #origin(index) {
+        const step = this.steps[index];
         const boardOf = ({ cluster }) => JSON.stringify(this.scripts.find((it) => it.name === cluster).board);
-        return this.steps.slice(0, this.#at).findLast((it) => (
+        return this.steps.slice(0, index).findLast((it) => (
             boardOf(it) === boardOf(step) && (step.off || !it.off) && it.moves.every((move, at) => move === step.moves[at])
         ));
     }
 
+    #firstPlayed(index) {
+        return (this.#origin(index)?.moves.length ?? 0) + this.steps[index].skip;
+    }
+
     #playStep() {
-        const [{ game }, origin] = [this, this.#origin()];
-        const start = origin?.moves.length ?? 0;
-        if (this.#own.has(this.#at) || start === game.moves.length) {
+        const [{ game }, origin] = [this, this.#origin(this.#at)];
+        const start = this.#firstPlayed(this.#at);
+        if (this.#own.has(this.#at) || start >= game.moves.length) {
             return;
         }
         this.finish();

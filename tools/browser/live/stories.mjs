@@ -132,7 +132,7 @@ async function watchAStep(visit) {
     const arrive = number === 1 ? () => story.press('↓') : () => scrollTo(page, number - 1);
     await (number > 1 && scrollTo(page, number - 2));
     await pass(page, 500);
-    for (const start of [arrive, () => story.press('↻.*'), () => page.keyboard.press('r')]) {
+    for (const start of [arrive, () => story.press('↻.*')]) {
         await start();
         for (const event of events) {
             await passUntil(story.find(...event), `step ${number} never shows ${event.join(' ')}`, 100);

@@ -42,6 +42,8 @@ struct Written {
     #[serde(default)]
     moves: Vec<String>,
     #[serde(default)]
+    skip: usize,
+    #[serde(default)]
     off: bool,
     hides: Option<Vec<Part>>,
     #[serde(default)]
@@ -55,6 +57,8 @@ struct Step {
     name: String,
     cluster: String,
     moves: Vec<String>,
+    /// The number of its own moves that happen before it begins to play.
+    skip: usize,
     off: bool,
     hides: Vec<Part>,
     marks: Vec<Mark>,
@@ -154,6 +158,7 @@ fn parse(text: &str) -> Result<(BTreeMap<String, Cluster>, Vec<Step>), String> {
             name: written.name,
             cluster: cluster.name.clone(),
             moves: [earlier, written.moves].concat(),
+            skip: written.skip,
             off: written.off,
             hides: written.hides.unwrap_or_else(|| hides.clone()),
             marks: written.marks,
