@@ -42,7 +42,8 @@ fn main() -> Result<(), Box<dyn Error>> {
 /// Returns the reader's files, unchanged, and a call of `adapt!` with the verbs that they have.
 fn program(story: &Story) -> Result<String, Box<dyn Error>> {
     let file = |name: &str| story.sources.files.get(&format!("src/{name}.rs"));
-    let mut code = "#![allow(dead_code, unreachable_pub)]\n".to_owned();
+    // These files are linted in their chapters, where they are public.
+    let mut code = "#![allow(dead_code, unreachable_pub, clippy::unnecessary_wraps)]\n".to_owned();
     for name in CLUSTER.into_iter().chain(OTHERS) {
         let module = if name == "node" { "real_node" } else { name };
         let text = file(name).map_or("", String::as_str);

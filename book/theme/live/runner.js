@@ -42,13 +42,14 @@ class Runner {
         this.palette = new Palette(verbs, this.editor, (...change) => this.#replace(...change));
         this.conversation = new Conversation((after) => this.ask({ text: this.#ran, after }), (line) => this.editor.point(line));
         this.undo = button("Undo", () => this.#change(() => this.editor.undo()));
+        this.reset = button("Reset", () => this.#replace(text));
         this.result = html("div", "result", this.#verdict, this.conversation.element);
         this.element = html("div", { class: "cluster", role: "group", tabindex: -1, "aria-label": `The story ${this.id}` },
             html("div", "questions", ...place.dataset.questions.split("\n").map(question)),
             html("div", "source", this.#shared, this.editor.element, this.palette.element, html("div", "actions",
                 button("Run", () => this.#runAndShow(), { class: "main", title: "Ctrl+Enter" }),
                 this.undo,
-                button("Reset", () => this.#replace(this.#shared.hidden ? text : this.own)),
+                this.reset,
                 copyButton("Copy link", () => addressOf(encodeStory(this.id, this.editor.text))))),
             this.result,
             html("div", "tools",
@@ -69,7 +70,7 @@ class Runner {
         this.own = saved ?? this.original;
         this.editor.text = this.own;
         this.#showControls();
-        const folded = saved === null && this.#foldedPrediction();
+        const folded = this.#foldedPrediction();
         if (folded) {
             this.#isHeld = true;
             const prediction = folded.previousElementSibling.textContent.split("Predict.").at(-1);
@@ -86,7 +87,7 @@ class Runner {
             this.conversation.element.hidden = true;
             this.#say("bad", error);
         } else {
-            const back = button("Back to yours", () => this.#replace(this.own));
+            const back = button("Back to yours", () => this.#change(() => { this.editor.text = this.own; }));
             this.#shared.replaceChildren(html("p", {}, "This version is from a link. If you change it, it replaces yours. ", back));
             this.#shared.hidden = [text, this.original].includes(this.own);
             this.editor.replace(text);
@@ -133,7 +134,9 @@ class Runner {
             remember(encodeStory(this.id, text));
         }
         this.editor.mark([]);
-        this.#say("idle", "You have changed the story. Press Run.");
+        if (!this.#isHeld) {
+            this.#say("idle", "You have changed the story. Press Run.");
+        }
         this.#showControls();
     }
 
@@ -145,6 +148,7 @@ class Runner {
 
     #showControls() {
         this.undo.disabled = !this.editor.canUndo;
+        this.reset.disabled = !this.#shared.hidden;
         this.palette.update();
     }
 

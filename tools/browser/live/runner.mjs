@@ -95,7 +95,7 @@ async function keepAndShareAnEdit(visit) {
         await shared.field.fill('// Mine');
         await shared.openLink('s1.a_split_vote.bGV0IG11dCBjbHVzdGVyID0gQ2x1c3Rlcjo6b2ZfdGhyZWUoKT87IGNsdXN0ZXIudGltZV9vdXQoMyk_Ow.61');
         assert.equal(await shared.nodes('candidate'), 'n3', 'an old link fails');
-        await shared.press('Reset');
+        await shared.press('Back to yours');
         assert.equal(await shared.field.inputValue(), '// Mine', 'a link costs the reader their own version');
     });
 }
