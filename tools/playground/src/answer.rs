@@ -8,7 +8,7 @@ use sim::{End, Exchange, FollowerView, Moment, NodeView, RequestView, Told};
 use crate::message::{self, Message};
 use crate::picture::{Part, Picture, Subject};
 use crate::request::Request;
-use crate::{Game, Session, network, summary};
+use crate::{Game, Session, network, problems, summary};
 
 /// The state that the page shows.
 #[derive(Serialize)]
@@ -42,6 +42,10 @@ struct Refusal {
 
 /// Answers a request, which may start the session. On error, the session is unchanged.
 pub fn answer(session: &mut Option<Session>, request: &[u8]) -> String {
+    if let Ok(request) = serde_json::from_slice::<problems::Request>(request) {
+        let refusal = |error| serde_json::json!(Refusal { error });
+        return request.answer().unwrap_or_else(refusal).to_string();
+    }
     let handled =
         Request::parse(request).and_then(|(request, hides)| Ok((handle(session, request)?, hides)));
     let answer = match handled {

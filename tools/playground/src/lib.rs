@@ -8,6 +8,7 @@
 //! |---|---|
 //! | `session` | the simulator plan, and the reader's current position in the run |
 //! | `board` | the turn-based stories and puzzles of the tour |
+//! | `problems` | practice problems and quiz sheets |
 //! | `switches` | switches a rule off for a puzzle |
 //! | `picture` | what the picture of a cluster says |
 //! | `message` | a message on its way |
@@ -24,6 +25,7 @@ mod exports;
 mod message;
 mod network;
 pub mod picture;
+pub mod problems;
 mod request;
 mod session;
 mod summary;

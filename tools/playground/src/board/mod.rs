@@ -8,6 +8,7 @@ mod cluster;
 mod contrast;
 mod effects;
 mod harm;
+mod history;
 mod moves;
 
 use std::collections::BTreeSet;
