@@ -86,3 +86,10 @@ export function reveal(row, box) {
     const margin = 32;
     box.scrollTop += Math.min(inner.top - outer.top - margin, Math.max(0, inner.bottom - outer.bottom + margin));
 }
+
+const styles = {};
+
+/** Loads a stylesheet that too few pages need for it to be in book.toml. */
+export const loadStyle = (name, folder) => (styles[name] ??= new Promise((onload, onerror) => {
+    document.head.append(Object.assign(html("link", { rel: "stylesheet", href: new URL(name, folder) }), { onload, onerror }));
+}));

@@ -1,7 +1,7 @@
 // Lets the reader change a chapter's story, and runs it. `tools/stories` is its engine.
 
 import { Conversation } from "./conversation.js";
-import { button, html, keepingFocus } from "./dom.js";
+import { button, html, keepingFocus, loadStyle } from "./dom.js";
 import { Editor } from "./editor.js";
 import { loadEngine } from "./engine.js";
 import { addressOf, copyButton, decodeStory, encodeStory, remember } from "./links.js";
@@ -209,15 +209,9 @@ addEventListener("pagehide", () => {
     }
 });
 
-let styled;
-
 /** `saved` is the reader's version of the story, which the storage has under `key`, or null. */
 export async function open(place, { engine, folder, key, saved }) {
-    styled ??= new Promise((onload, onerror) => {
-        const link = html("link", { rel: "stylesheet", href: new URL("runner.css", folder) });
-        document.head.append(Object.assign(link, { onload, onerror }));
-    });
-    const [ask] = await Promise.all([loadEngine(engine), styled]);
+    const [ask] = await Promise.all([loadEngine(engine), loadStyle("runner.css", folder)]);
     const runner = new Runner(place, ask, key);
     runner.begin(saved);
     return runner;

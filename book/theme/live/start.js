@@ -13,6 +13,8 @@
         run: "playground.js",
         playground: "playground.js",
         comparison: "comparison.js",
+        practice: "practice.js",
+        quiz: "quiz.js",
     };
 
     const root = new URL(path_to_root || ".", document.baseURI);
@@ -116,7 +118,7 @@
         } else if (/^#p\d+\./.test(location.hash) && document.querySelector(".with-cover .hero")) {
             // Earlier releases had a playground on the front page, and its links lead here.
             location.replace(new URL(`playground.html${location.hash}`, root));
-        } else if (/^#[bp]\d+\./.test(location.hash)) {
+        } else if (/^#[bpq]\d+\./.test(location.hash)) {
             places.forEach(start);
         }
     }

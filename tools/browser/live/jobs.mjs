@@ -18,11 +18,12 @@ import * as loading from './loading.mjs';
 import * as messages from './messages.mjs';
 import * as motion from './motion.mjs';
 import * as playground from './playground.mjs';
+import * as problems from './problems.mjs';
 import * as puzzles from './puzzles.mjs';
 import * as runner from './runner.mjs';
 import * as stories from './stories.mjs';
 
-const MODULES = [puzzles, stories, runner, boards, links, messages, frontPage, motion, playground, loading, comparison, layout];
+const MODULES = [puzzles, stories, runner, problems, boards, links, messages, frontPage, motion, playground, loading, comparison, layout];
 
 /** Runs in the page. New clusters then get the same seeds in every run. */
 function seedRandom() {

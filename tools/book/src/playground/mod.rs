@@ -45,7 +45,7 @@ impl Files {
             modules.push((module::STORIES, module::stories(&compiler, root)?));
         }
         let scripts = read_files(&root.join(THEME), "", ".js")?;
-        let mut files = read_files(&root.join(THEME), "runner", ".css")?;
+        let mut files = read_files(&root.join(THEME), "", ".css")?;
         for (name, module) in modules {
             files.push((
                 format!("{name}-offline.js"),

@@ -17,6 +17,7 @@ mod lab;
 mod languages;
 mod listing;
 mod playground;
+mod problems;
 mod program;
 mod runner;
 mod sequence;
@@ -187,6 +188,7 @@ impl Page<'_> {
             "include" => listing::read(argument, self.folder(), self.workspace).map(|_| None),
             "figure" => figure::expand(argument, self.workspace).map(Some),
             "program" => program::expand(argument, &self.workspace.root).map(Some),
+            "problems" => problems::expand(argument, self.playground).map(Some),
             "run" => runner::expand(argument, self.playground).map(Some),
             "storage-case" => storage_case::expand(argument).map(Some),
             "lab" => lab::expand(argument, self.folder(), self.workspace).map(Some),

@@ -120,7 +120,7 @@ fn with_title(trace: &str, caption: &str) -> String {
 
 /// The element that the playground replaces. It contains no empty line, because that would end the
 /// HTML block.
-fn place(files: Option<&Files>, attributes: &str, content: &str) -> String {
+pub(super) fn place(files: Option<&Files>, attributes: &str, content: &str) -> String {
     let (folder, why) = match files {
         Some(files) => (
             format!(" data-files=\"{}/\"", files.folder()),
