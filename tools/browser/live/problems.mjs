@@ -9,13 +9,13 @@ import { KEYBOARD, LAPTOP, NARROW, moving } from './screens.mjs';
 async function loseAnElection(visit) {
     const practice = await Cluster.open(visit);
     assert.equal(await practice.find(':is(.picture, .marked, [title], .verdict)').count(), 0, 'the question shows more than logs');
-    for (const node of ['n1', 'n2', 'n3']) {
+    for (const node of ['n1', 'n2']) {
         await practice.press(practice.find('label', node));
     }
     await practice.press('Check');
     await practice.shows('Did you go by length?', '.verdict');
     await practice.find('.picture').scrollIntoViewIfNeeded();
-    await practice.find('.sentence', 'Supported by n2, it loses.').waitFor();
+    await practice.find('.sentence', 'With only its own vote, it loses.').waitFor();
     assert.equal(await practice.nodes('leader'), '', 'the wrong candidate wins');
     await practice.press('Watch n1');
     assert.equal(await practice.nodes('leader'), 'n1', 'the right candidate loses');
@@ -34,7 +34,7 @@ async function seeAnEntryErased(visit) {
         await visit.page.keyboard.press(key);
     }
     await practice.shows('Did you count copies?', '.verdict');
-    await practice.press('Watch n1');
+    await practice.press('Watch n2');
     await passUntil(practice.find('.deleted'), 'no entry is seen to go');
 }
 

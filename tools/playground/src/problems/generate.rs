@@ -9,7 +9,8 @@ use sha2::{Digest, Sha256};
 
 use super::logs::Logs;
 use super::mistakes::Mistake::{
-    self, AllAreNeeded, BestLogIsSafe, LongerLog, MajorityIsEnough, OnlyTheBest, OnlyTheTerm,
+    self, AllAreNeeded, BestLogIsSafe, ConflictIsUnsafe, FirstDifference, LongerLog,
+    MajorityIsEnough, OnlyTheBest, OnlyTheTerm,
 };
 use super::{Kind, ids};
 
@@ -40,6 +41,13 @@ pub(super) struct Recipe {
     broken: usize,
 }
 
+impl Recipe {
+    /// Whether it takes the first leader's return, as in figure 8. Chance alone makes that rare.
+    fn needs_comeback(self) -> bool {
+        self.wrong.contains(&FirstDifference) || self.wrong.contains(&MajorityIsEnough)
+    }
+}
+
 const fn recipe(kind: Kind, wrong: &'static [Mistake], right: &'static [Mistake]) -> Recipe {
     Recipe {
         kind,
@@ -50,14 +58,25 @@ const fn recipe(kind: Kind, wrong: &'static [Mistake], right: &'static [Mistake]
 }
 
 pub(super) const ELECT: [Recipe; 2] = [
-    recipe(Kind::Elect, &[LongerLog, OnlyTheBest], &[OnlyTheTerm]),
-    recipe(Kind::Elect, &[OnlyTheTerm, OnlyTheBest], &[LongerLog]),
+    recipe(
+        Kind::Elect,
+        &[LongerLog, OnlyTheBest, FirstDifference],
+        &[OnlyTheTerm],
+    ),
+    recipe(
+        Kind::Elect,
+        &[OnlyTheTerm, OnlyTheBest],
+        &[LongerLog, FirstDifference],
+    ),
 ];
+
+/// Two terms are too few to expose `FirstDifference`.
+pub(super) const EASIEST: Recipe = recipe(Kind::Elect, &[LongerLog, OnlyTheBest], &[OnlyTheTerm]);
 
 pub(super) const SAFE: [Recipe; 2] = [
     recipe(
         Kind::Safe,
-        &[AllAreNeeded, BestLogIsSafe],
+        &[AllAreNeeded, BestLogIsSafe, ConflictIsUnsafe],
         &[MajorityIsEnough],
     ),
     recipe(
@@ -101,7 +120,7 @@ pub(super) fn draw(
 }
 
 fn attempt(dice: &mut Dice, recipe: Recipe, nodes: usize, length: usize) -> Option<Draft> {
-    let mut history = plan(dice, nodes, length)?;
+    let mut history = plan(dice, nodes, length, recipe.needs_comeback())?;
     let mut logs = history.last()?.logs.clone();
     if recipe.broken > 0 {
         let log = &mut logs.0[dice.below(nodes)];
@@ -117,29 +136,42 @@ fn attempt(dice: &mut Dice, recipe: Recipe, nodes: usize, length: usize) -> Opti
             (logs.violations().map(|it| it.is_some()) == expected).then(|| vec![recipe.broken])?
         }
     };
+    // Otherwise, "the longest logs win" could be right too, depending on how one breaks ties.
+    if recipe.wrong.contains(&LongerLog) {
+        let shortest = key.iter().map(|id| logs.0[id - 1].len()).min()?;
+        let longer = ids(&logs.nodes(|log| log.len() > shortest));
+        longer.iter().find(|id| !key.contains(id))?;
+    }
     let is_right = |mistake: &Mistake| mistake.answer(&logs) == key;
     let fits = !recipe.wrong.iter().any(is_right) && recipe.right.iter().all(is_right);
     (fits && logs.has_conflict()).then_some(Draft { logs, key, history })
 }
 
-fn plan(dice: &mut Dice, nodes: usize, length: usize) -> Option<Vec<Term>> {
+fn plan(dice: &mut Dice, nodes: usize, length: usize, has_comeback: bool) -> Option<Vec<Term>> {
     let mut logs = Logs(vec![Vec::new(); nodes]);
-    let mut history = Vec::new();
+    let mut history: Vec<Term> = Vec::new();
     let shared = 1 + dice.below(length - 2);
     for term in 1..=if length > 4 {
         3 + dice.below(2)
     } else {
         length - 1
     } {
-        let winners = logs.winners();
-        let leader = winners[dice.below(winners.len())];
+        let mut winners = logs.winners();
+        if has_comeback && term > 1 {
+            winners.retain(|&it| it != history[term - 2].leader);
+        }
+        let leader = match term {
+            3 if has_comeback => Some(history[0].leader).filter(|it| winners.contains(it))?,
+            _ => winners[dice.below(winners.len())],
+        };
         let added = if term == 1 {
             shared + dice.below(3)
         } else {
-            1 + dice.below(2)
+            1 + dice.below(if has_comeback && term == 2 { 4 } else { 2 })
         };
-        logs.0[leader].extend(vec![term; added]);
-        let own = Some(logs.0[leader].clone()).filter(|it| it.len() <= length)?;
+        let room = Some(length - logs.0[leader].len()).filter(|&it| it > 0)?;
+        logs.0[leader].extend(vec![term; added.min(room)]);
+        let own = logs.0[leader].clone();
         for log in &mut logs.0 {
             // Early leaders reach few followers, so that the logs drift apart.
             let is_reached = dice.below(20) < if term <= 2 { 5 } else { 12 };

@@ -13,9 +13,11 @@ pub(super) enum Mistake {
     OnlyTheLongest,
     OnlyTheTerm,
     NoOwnVote,
+    FirstDifference,
     MajorityIsEnough,
     AllAreNeeded,
     BestLogIsSafe,
+    ConflictIsUnsafe,
     LogsNeverConflict,
 }
 
@@ -28,11 +30,13 @@ impl Mistake {
                 Self::OnlyTheLongest,
                 Self::OnlyTheTerm,
                 Self::NoOwnVote,
+                Self::FirstDifference,
             ],
             Kind::Safe => &[
                 Self::MajorityIsEnough,
                 Self::AllAreNeeded,
                 Self::BestLogIsSafe,
+                Self::ConflictIsUnsafe,
             ],
             Kind::Possible => &[Self::LogsNeverConflict],
         }
@@ -43,10 +47,17 @@ impl Mistake {
         let stored_by = |count| vec![logs.last_index(|it| logs.holders(it).len() >= count)];
         match self {
             Self::OnlyTheBest => ids(&logs.elected(all, end)),
-            Self::LongerLog => ids(&logs.elected(majority, <[_]>::len)),
+            Self::LongerLog => ids(&logs.elected(majority, |log| (log.len(), end(log)))),
             Self::OnlyTheLongest => ids(&logs.elected(all, <[_]>::len)),
             Self::OnlyTheTerm => ids(&logs.elected(majority, |log| end(log).0)),
             Self::NoOwnVote => ids(&logs.elected(majority + 1, end)),
+            Self::FirstDifference => ids(&logs.elected(majority, <[_]>::to_vec)),
+            Self::ConflictIsUnsafe => vec![logs.last_index(|index| {
+                let best = &logs.0[logs.best()][..index];
+                logs.0
+                    .iter()
+                    .all(|log| log.starts_with(best) || best.starts_with(log))
+            })],
             Self::MajorityIsEnough => stored_by(majority),
             Self::AllAreNeeded => stored_by(all),
             Self::BestLogIsSafe => stored_by(1),
@@ -72,6 +83,14 @@ impl Mistake {
             Self::NoOwnVote => (
                 "Did you forget that a candidate votes for itself?",
                 "tour/elections.html#one-vote",
+            ),
+            Self::FirstDifference => (
+                "Did you compare the logs where they first differ? A voter learns only the last entry.",
+                "tour/candidates.html#compare",
+            ),
+            Self::ConflictIsUnsafe => (
+                "Did you stop at the first conflict? What matters is whether a node without the entry can win.",
+                "tour/safety.html#leader-completeness",
             ),
             Self::MajorityIsEnough => (
                 "Did you count copies? A majority is not enough if a node without the entry can win.",

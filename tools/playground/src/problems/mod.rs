@@ -84,14 +84,18 @@ impl Problem {
     pub fn numbered(number: u32) -> Result<Self, String> {
         let mut dice = Dice::new(&format!("{VERSION} problem {number}"));
         let recipes = [generate::possible(&mut dice), ELECT, SAFE][number as usize % 3];
-        let (which, size) = match number {
+        let (recipe, size) = match number {
             0 => return Err("The first problem has the number 1.".into()),
-            1..=3 => (0, (3, 3)),
-            4..=6 => (1, (3, 4)),
-            _ => (dice.below(2), [(5, 5), (5, 5), (3, 6)][dice.below(3)]),
+            1 => (generate::EASIEST, (3, 3)),
+            2..=3 => (recipes[0], (3, 3)),
+            4..=6 => (recipes[1], (3, 4)),
+            _ => (
+                recipes[dice.below(2)],
+                [(5, 5), (5, 5), (3, 6)][dice.below(3)],
+            ),
         };
-        let draft = generate::draw(&mut dice, recipes[which], size, |_| true)?;
-        Ok(Self::new(recipes[which].kind, draft))
+        let draft = generate::draw(&mut dice, recipe, size, |_| true)?;
+        Ok(Self::new(recipe.kind, draft))
     }
 
     /// Returns the term of each entry, for each node.

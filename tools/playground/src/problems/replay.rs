@@ -40,10 +40,11 @@ pub(super) fn replays(problem: &Problem) -> Result<Vec<Replay>, String> {
         } else {
             "loses"
         };
-        let sentence = format!(
-            "n{id} calls an election. Supported by {}, it {result}.",
-            names(&voters)
-        );
+        let support = match voters[..] {
+            [_] => "only its own vote".to_owned(),
+            _ => format!("the votes of {}", names(&voters)),
+        };
+        let sentence = format!("n{id} calls an election. With {support}, it {result}.");
         let scenes = vec![(sentence, vec![format!("timeout {id}"), "settle/2".into()])];
         Replay {
             label: format!("Watch n{id}"),

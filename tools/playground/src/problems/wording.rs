@@ -11,7 +11,7 @@ const VERDICTS: [&str; 4] = [
     "Yes",
     "No: within a log, the term goes down",
     "No: two logs have the same term at an index, but differ before it",
-    "No: a term's first entry is at different indexes in two logs",
+    "No: the same term starts at different indexes in two logs",
 ];
 
 /// Joins names as in `n1, n2 and n4`.
@@ -27,19 +27,19 @@ pub(super) fn names(nodes: &[usize]) -> String {
 pub(super) fn question(kind: Kind, logs: &Logs) -> (&'static str, String) {
     match kind {
         Kind::Elect => (
-            "One node starts an election, in a term newer than any so far. All nodes answer, and no log changes meanwhile.",
-            "Mark every node that would win if it were the candidate.".into(),
+            "Consider each node separately: it alone starts an election, in a term newer than any so far. All answers arrive, and no log changes meanwhile.",
+            "Mark every node that would win its election.".into(),
         ),
         Kind::Safe => (
-            "All nodes have just restarted, and no message is on its way. From now on, nodes may crash, and messages may be lost.",
+            "All nodes have just restarted with these logs, and no message is on its way. From now on, nodes may crash, and messages may be lost.",
             format!(
-                "Up to which index are n{}'s entries certain to be in the log of every future leader?",
+                "What is the highest index up to which every future leader is certain to have the same entries as n{} has now?",
                 logs.best() + 1
             ),
         ),
         Kind::Possible => (
-            "Nodes may crash at any time, and messages may be lost. A leader may send its entries one at a time.",
-            "Can a correct cluster have these logs at one moment?".into(),
+            "Nodes may crash at any time, and messages may be lost. A leader may send its entries one at a time, and a term may leave none.",
+            "Can nodes that follow the rules have these logs at the same time?".into(),
         ),
     }
 }
@@ -89,7 +89,7 @@ fn safety(logs: &Logs, index: usize) -> String {
         "every node".to_owned()
     } else {
         format!(
-            "{}, a majority. Every log without it is less up to date than one that ends with it, so they will always refuse such a candidate (E4)",
+            "{}, a majority. Every log without it is less up to date than one that ends with it, so those nodes will always refuse such a candidate (E4)",
             names(&holders)
         )
     };
