@@ -19,7 +19,7 @@ class Practice {
     constructor(place, engine, root) {
         Object.assign(this, { engine, root });
         const tools = html("div", "tools", copyButton("Copy link", () => addressOf(`q1.${this.number}`)),
-            this.#previous, button("→", () => this.#go(1), { "aria-label": "Skip this problem" }));
+            this.#previous, button("→", () => this.#go(1), { "aria-label": "Go to the next problem" }));
         this.element = mount(place, "Practice problems", [html("div", "head", this.#title, tools), this.#problem, this.#feedback], () => null);
         this.#ask(1);
         this.#followLink();
@@ -69,7 +69,7 @@ class Practice {
     #explain({ kind, logs, key, answer, reason, marks, mistakes }, chosen) {
         const isChosen = (values) => String(values) === String(chosen);
         const mistake = !isChosen(key) && mistakes.find((it) => isChosen(it.answer));
-        const advice = mistake && html("p", {}, `${mistake.advice} `, html("a", { href: new URL(mistake.link, this.root) }, "See the tour."));
+        const advice = mistake && html("p", {}, `${mistake.advice} `, html("a", { href: new URL(mistake.link, this.root), target: "_blank" }, "See the tour (new tab)."));
         const [tone, heading] = isChosen(key) ? ["yes", "Right!"] : ["no", "Not quite."];
         const words = verdict(tone, heading, advice, html("p", {}, html("b", {}, `Answer: ${answer}. `), reason));
         this.#problem.querySelector("table").replaceWith(termsTable(logs, marks));

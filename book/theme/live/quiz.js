@@ -8,17 +8,17 @@ import { termsTable } from "./terms.js";
 const BATCH = 10;
 
 function sheet(problems, variant, set) {
-    const task = ({ logs, question, choices }, at) => html("div", "task",
+    const task = ({ kind, logs, question, choices }, at) => html("div", "task",
         html("p", {}, html("b", {}, `${at + 1}. `), question),
         termsTable(logs),
         html("div", "choices", ...choices.map(([, label]) => html("span", {}, label))),
-        html("p", "why", "Why?"));
+        html("p", "why", kind === "possible" ? "Why? Name the entries, or the leaders in their order." : "Why?"));
     const tasks = problems.map(task);
     return html("div", "paper",
         html("div", "top", html("b", {}, `Raft quiz, variant ${variant}`), `Set ${set}`, html("span", {}, "Name:")),
         html("p", {}, "Each row is the whole log of one of five nodes, and t2 is an entry of term 2. The rules are those of \"Raft on one page\", "
-            + "or figure 2 of the paper. Mark any number of squares, but only one circle."),
-        ...[0, 2, 4].map((at) => html("div", `pair ${problems[at].kind}`, html("p", {}, problems[at].situation), ...tasks.slice(at, at + 2))));
+            + "or section\u00a05 of the Raft paper. Where there are circles, mark one per problem."),
+        ...[0, 2, 4].map((at) => html("div", `pair ${problems[at].kind}`, html("p", {}, `Problems ${at + 1} and ${at + 2}. `, problems[at].situation), ...tasks.slice(at, at + 2))));
 }
 
 const key = (problems, variant, set) => html("div", "paper key",

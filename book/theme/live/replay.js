@@ -22,7 +22,10 @@ export class Replay {
     /** Adds a board to `parent`. The replay with the index `first` starts once it is in view. */
     constructor(engine, replays, parent, first) {
         this.engine = engine;
-        const buttons = replays.map((it) => button(it.label, () => this.#play(it, 0)));
+        const buttons = replays.map((it) => button(it.label, () => {
+            this.#play(it, 0);
+            this.element.scrollIntoView({ block: "nearest" });
+        }));
         this.element = html("div", { class: "replay", tabindex: -1 }, this.#sentence, this.#picture.element, html("div", "tools", ...buttons, this.#next));
         parent.append(this.element);
         this.#next.hidden = true;
