@@ -12,7 +12,7 @@ function sheet(problems, variant, set) {
         html("p", {}, html("b", {}, `${at + 1}. `), question),
         termsTable(logs),
         html("div", "choices", ...choices.map(([, label]) => html("span", {}, label))),
-        html("p", "why", kind === "possible" ? "Why? Name the entries, or the leaders in their order." : "Why?"));
+        html("p", "why", kind === "possible" ? "Why? If no, name the entries. If yes, name the leaders." : "Why?"));
     const tasks = problems.map(task);
     return html("div", "paper",
         html("div", "top", html("b", {}, `Raft quiz, variant ${variant}`), `Set ${set}`, html("span", {}, "Name:")),

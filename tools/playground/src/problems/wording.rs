@@ -38,7 +38,7 @@ pub(super) fn question(kind: Kind, logs: &Logs) -> (&'static str, String) {
             ),
         ),
         Kind::Possible => (
-            "Nodes may crash at any time, and messages may be lost. A leader may send its entries one at a time, and a term may leave none.",
+            "Nodes may crash at any time, and messages may be lost. A leader may send its entries one at a time, and some terms may have no entries.",
             "Can nodes that follow the rules have these logs at the same time?".into(),
         ),
     }
