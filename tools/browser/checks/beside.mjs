@@ -2,7 +2,7 @@
 
 import { badPictures, partsOutside, settled, visible } from './in-page.mjs';
 import { listen } from './page.mjs';
-import { close, nameOf, open } from '../views.mjs';
+import { PATIENCE, close, nameOf, open } from '../views.mjs';
 
 async function inWindow(browser, view, name, found, work) {
     const context = await open(browser, view);
@@ -51,7 +51,8 @@ export function printed(browser, address, titles, view, found) {
         // The page opens the print dialog automatically.
         await page.addInitScript(() => { window.print = () => {}; });
         const faults = listen(page, new URL(address).origin);
-        await page.goto(`${address}print.html`);
+        // The whole book takes half a minute on an idle machine, and CI gives the browser a low priority.
+        await page.goto(`${address}print.html`, { timeout: 5 * PATIENCE });
         await page.evaluate(settled);
         faults.push(...await page.evaluate(partsOutside), ...await page.evaluate(badPictures));
         faults.forEach(tell);
