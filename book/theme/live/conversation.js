@@ -32,6 +32,7 @@ export class Conversation {
         };
     }
 
+    /** Shows a run, and returns its final state. */
     show(steps, text) {
         const source = text.split("\n");
         this.#moments = [];
@@ -53,7 +54,7 @@ export class Conversation {
             }
         });
         this.#list.replaceChildren(...this.#moments.map((it) => it.row));
-        this.#display(this.#moments.length - 1);
+        return this.#display(this.#moments.length - 1);
     }
 
     /** Picks the moment at which this line of the story is done. */
@@ -90,5 +91,6 @@ export class Conversation {
             this.#picture.show(state, recipient ? [{ node: recipient, index: 0 }] : []);
         }
         reveal(row, this.#list);
+        return state;
     }
 }

@@ -33,7 +33,9 @@ export class Editor {
         };
         const caret = () => this.text.slice(0, this.#field.selectionStart).split("\n").length;
         this.#field.oninput = () => {
-            this.#earlier = this.#isTyping ? this.#earlier : [...this.#earlier, this.#shown].slice(-MAX_UNDO);
+            if (!this.#isTyping) {
+                this.#saveForUndo();
+            }
             this.text = this.text.match(TEST)?.[1].replace(/^ {4}/gm, "") ?? this.text;
             this.#isTyping = true;
             this.point(caret());
@@ -73,9 +75,13 @@ export class Editor {
     /** Sets the text in such a way that `undo` brings the old one back. */
     replace(text) {
         if (text !== this.text) {
-            this.#earlier = [...this.#earlier, this.text].slice(-MAX_UNDO);
+            this.#saveForUndo();
             this.text = text;
         }
+    }
+
+    #saveForUndo() {
+        this.#earlier = [...this.#earlier, this.#shown].slice(-MAX_UNDO);
     }
 
     /** Ends a stretch of typing. */

@@ -133,7 +133,6 @@ class Runner {
             // Storage is blocked or full, but the address survives a reload too.
             remember(encodeStory(this.id, text));
         }
-        this.editor.mark([]);
         if (!this.#isHeld) {
             this.#say("idle", "You have changed the story. Press Run.");
         }
@@ -172,7 +171,7 @@ class Runner {
         const failed = steps.filter((it) => it.failure);
         const link = ({ lines: [first] }) => button(`line ${first}`, () => this.conversation.pickLine(first));
         const last = steps.at(-1);
-        const { picture } = this.ask({ text, after: [steps.length - 1, last.printed.length] });
+        const { picture } = this.conversation.show(steps, text);
         const ending = picture && html("b", {}, outcome(steps, picture.nodes));
         if (last.error) {
             this.#say("bad", "The story stops in ", link(last), `: ${last.error}.`);
@@ -183,7 +182,6 @@ class Runner {
             this.#say("", ending, "No assertion fails.");
         }
         this.editor.mark(steps.filter((it) => it.failure || it.error).map((it) => it.lines[0]));
-        this.conversation.show(steps, text);
     }
 
     #say(tone, ...parts) {

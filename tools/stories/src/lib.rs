@@ -56,8 +56,7 @@ fn respond(request: &[u8]) -> Result<Value> {
     let story = programs::STORIES.iter().find(|it| it.id == request.story);
     let story = story.ok_or("There is no such story.")?;
     let Some(text) = request.text else {
-        let verbs: Vec<_> = (verbs::VERBS.iter())
-            .filter(|it| !it.meaning.is_empty() && story.verbs.contains(&it.name))
+        let verbs: Vec<_> = verbs::offered(story.verbs)
             .map(|it| json!({ "name": it.name, "pattern": it.pattern, "meaning": it.meaning }))
             .collect();
         return Ok(json!({ "text": story.text, "verbs": verbs }));

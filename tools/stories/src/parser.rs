@@ -1,7 +1,7 @@
 //! Understands the verbs and their assertions, and gives a hint for anything else.
 
 use crate::tokens::{self, SyntaxError};
-use crate::verbs::{Arguments, PLACEHOLDERS, VERBS, Verb};
+use crate::verbs::{self, Arguments, PLACEHOLDERS, VERBS, Verb};
 use crate::{MAX_NODES, MAX_STATEMENTS};
 
 const BEGINNING: &str = "A story begins with `let mut cluster = Cluster::of_three()?;`.";
@@ -145,17 +145,18 @@ impl Parser<'_> {
         // This also finds the verb that was meant by `Timeout(1)`.
         let plain = |name: &str| name.replace('_', "").to_ascii_lowercase();
         let named = |word: &&str| VERBS.iter().find(|it| plain(it.name) == plain(word));
-        let offered = |it: &&Verb| !it.meaning.is_empty() && self.verbs.contains(&it.name);
-        let offered: Vec<_> = VERBS.iter().filter(offered).map(|it| it.name).collect();
-        let choice = format!("Here you have `{}`.", offered.join("`, `"));
+        let with_choices = |hint: &str| {
+            let offered: Vec<_> = verbs::offered(self.verbs).map(|it| it.name).collect();
+            format!("{hint} Here you have `{}`.", offered.join("`, `"))
+        };
         // The hint for `node(1)?.tick()` is `tick(1)`.
         let counts = |it: &&Verb| it.name != "node" || words.contains(&"bootstrap");
         let verb = words.iter().filter_map(named).find(counts);
-        let Verb { name, pattern, .. } = verb.ok_or_else(|| format!("{UNKNOWN} {choice}"))?;
+        let Verb { name, pattern, .. } = verb.ok_or_else(|| with_choices(UNKNOWN))?;
         if !self.verbs.contains(name) {
-            return Err(format!(
-                "The program gets `{name}` later in the book. {choice}"
-            ));
+            return Err(with_choices(&format!(
+                "The program gets `{name}` later in the book."
+            )));
         }
         self.has_cluster |= pattern.starts_with("let");
         if !self.has_cluster {

@@ -43,6 +43,13 @@ pub(crate) const VERBS: &[Verb] = &[
     verb("new", "let mut cluster = Cluster::new(SIZE)?", ""),
 ];
 
+/// Returns the verbs that the page lists, out of those that the program has.
+pub(crate) fn offered(available: &[&str]) -> impl Iterator<Item = &'static Verb> {
+    VERBS
+        .iter()
+        .filter(|it| !it.meaning.is_empty() && available.contains(&it.name))
+}
+
 /// Each placeholder, an example for hints, and the code that gives its value.
 pub(crate) const PLACEHOLDERS: [(&str, &str, &str); 6] = [
     ("NODE", "1", "arguments.node"),

@@ -151,11 +151,12 @@ fn plan(dice: &mut Dice, nodes: usize, length: usize, has_comeback: bool) -> Opt
     let mut logs = Logs(vec![Vec::new(); nodes]);
     let mut history: Vec<Term> = Vec::new();
     let shared = 1 + dice.below(length - 2);
-    for term in 1..=if length > 4 {
+    let terms = if length > 4 {
         3 + dice.below(2)
     } else {
         length - 1
-    } {
+    };
+    for term in 1..=terms {
         let mut winners = logs.winners();
         if has_comeback && term > 1 {
             winners.retain(|&it| it != history[term - 2].leader);
