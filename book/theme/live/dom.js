@@ -89,7 +89,7 @@ export function reveal(row, box) {
 
 const styles = {};
 
-/** Loads a stylesheet that too few pages need for it to be in book.toml. */
+/** Loads a stylesheet on demand. Those in book.toml are loaded by every page. */
 export const loadStyle = (name, folder) => (styles[name] ??= new Promise((onload, onerror) => {
     document.head.append(Object.assign(html("link", { rel: "stylesheet", href: new URL(name, folder) }), { onload, onerror }));
 }));

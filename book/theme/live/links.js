@@ -31,7 +31,7 @@ export function decodeGame(fragment) {
     return isSound ? { name, isRuleOn: rule === "on", moves } : { name, error: "This link is incomplete or damaged." };
 }
 
-/** Twice as many characters as the longest story that the engine accepts needs. */
+/** Twice the length of a link to the longest story that the engine accepts. */
 const LONGEST_STORY = 27_000;
 
 export function encodeStory(id, text) {

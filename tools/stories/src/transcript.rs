@@ -8,9 +8,9 @@ use crate::{MAX_MESSAGES, MAX_TICKS, Result};
 pub(crate) struct Transcript {
     /// What the current statement has printed.
     pub(crate) lines: Vec<String>,
-    /// Those of the lines, counted from 1, that ask in vain for the vote of a node with a leader.
+    /// The lines, counted from 1, with a vote request that was ignored because of a lease.
     pub(crate) ignored: Vec<usize>,
-    /// For a picture: the number of those lines after which no message is delivered.
+    /// For a picture: the number of printed lines after which no message is delivered.
     pub(crate) pause_after: Option<usize>,
     messages: usize,
     ticks: usize,

@@ -42,7 +42,7 @@ pub(super) struct Recipe {
 }
 
 impl Recipe {
-    /// Whether it takes the first leader's return, as in figure 8. Chance alone makes that rare.
+    /// Whether the first leader must be elected again, as in figure 8. That rarely happens by chance.
     fn needs_comeback(self) -> bool {
         self.wrong.contains(&FirstDifference) || self.wrong.contains(&MajorityIsEnough)
     }
@@ -136,7 +136,7 @@ fn attempt(dice: &mut Dice, recipe: Recipe, nodes: usize, length: usize) -> Opti
             (logs.violations().map(|it| it.is_some()) == expected).then(|| vec![recipe.broken])?
         }
     };
-    // Otherwise, "the longest logs win" could be right too, depending on how one breaks ties.
+    // Some loser must have a longer log than some winner, or a lucky tie-break could hide the mistake.
     if recipe.wrong.contains(&LongerLog) {
         let shortest = key.iter().map(|id| logs.0[id - 1].len()).min()?;
         let longer = ids(&logs.nodes(|log| log.len() > shortest));

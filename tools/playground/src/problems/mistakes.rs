@@ -89,7 +89,7 @@ impl Mistake {
                 "tour/candidates.html#compare",
             ),
             Self::ConflictIsUnsafe => (
-                "Did you stop at the first conflict? What matters is whether a node without the entry can win.",
+                "Did you stop at the first conflict? What matters is whether a node without the entry can ever win.",
                 "tour/safety.html#leader-completeness",
             ),
             Self::MajorityIsEnough => (
@@ -97,7 +97,7 @@ impl Mistake {
                 "tour/commit.html#old-entry",
             ),
             Self::AllAreNeeded => (
-                "Did you look for what all nodes have? A node that cannot win cannot erase anything.",
+                "Did you look for what all nodes have? An entry is also safe if no node without it can ever win.",
                 "tour/safety.html#leader-completeness",
             ),
             Self::BestLogIsSafe => (

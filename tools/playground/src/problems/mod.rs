@@ -162,7 +162,7 @@ impl Quiz {
         let phrase = phrase.trim_matches(|it: char| it.is_whitespace() || it == '\u{feff}');
         if !(1..=MAX_PHRASE_BYTES).contains(&phrase.len()) {
             return Err(format!(
-                "Enter a phrase, of at most {MAX_PHRASE_BYTES} bytes."
+                "Enter a phrase of at most {MAX_PHRASE_BYTES} bytes."
             ));
         }
         if !(1..=MAX_SHEETS).contains(&count) {

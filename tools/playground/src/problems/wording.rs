@@ -5,7 +5,7 @@ use super::generate::{Draft, Term};
 use super::logs::{Logs, end};
 use super::{Kind, ids};
 
-/// Each no states a fact about the logs. The name of a rule would be ambiguous, since one rule
+/// Each "No" states a fact about the logs. The name of a rule would be ambiguous, since one rule
 /// follows from another.
 const VERDICTS: [&str; 4] = [
     "Yes",
@@ -89,7 +89,7 @@ fn safety(logs: &Logs, index: usize) -> String {
         "every node".to_owned()
     } else {
         format!(
-            "{}, a majority. Every log without it is less up to date than one that ends with it, so those nodes will always refuse such a candidate (E4)",
+            "{}, a majority. Every log without it is less up to date than one that ends with it, so this majority will always refuse a candidate that lacks it (E4)",
             names(&holders)
         )
     };
