@@ -24,14 +24,14 @@ export const ANSWERS = [{
     replay: [7, 'n2 has x=4 at index 6.', 'n2 has x=5 at index 6.'],
 }, {
     link: 'b1.any-candidate.off.isolate-1.write-2.crash-2.heal.timeout-1.5',
-    harm: 'The new leader n1 lacks x=2, which was committed',
+    harm: 'The new leader n1 lacks x=2, which was declared committed',
     marked: 'n1',
     entries: 3,
     replay: [5, 'n3 votes for n1.', 'n3 does not vote for n1.'],
 }, {
     link: 'b1.figure-8.off.timeout-1.deliver_1.deliver_1.deliver_1.deliver_1.deliver_1.deliver_1'
         + '.crash-1.restart-3.timeout-3.timeout-3.deliver_1.deliver_1.13',
-    harm: 'The new leader n3 lacks x=2, which was committed',
+    harm: 'The new leader n3 lacks x=2, which was declared committed',
     marked: 'n3',
     entries: 3,
     replay: [7, 'n1 tells Ada that x=2 is done.', 'n1 does not confirm x=2.'],
@@ -74,7 +74,7 @@ export const DETOURS = [{
 }, {
     puzzle: 4,
     moves: 'isolate 2, write 2, heal, timeout 1, isolate 3, write 1, heal, timeout 3',
-    harm: 'The new leader n3 lacks x=3, which was committed',
+    harm: 'The new leader n3 lacks x=3, which was declared committed',
     marked: 'n3',
     entries: 3,
     replay: [8, 'n1 votes for n3.', 'n1 does not vote for n3.'],

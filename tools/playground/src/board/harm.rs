@@ -123,7 +123,7 @@ fn lost_entry(nodes: &[NodeView], committed: &[EntryView]) -> Option<Remark> {
     let lost = committed.iter().filter(|it| !has(leader, it));
     let lost = lost.min_by_key(|it| is_no_op(it))?;
     let remark = Remark::new(format!(
-        "The new leader n{} lacks {}, which was committed, and is about to overwrite it.",
+        "The new leader n{} lacks {}, which was declared committed, and is about to overwrite it.",
         leader.id,
         name(lost)
     ));
