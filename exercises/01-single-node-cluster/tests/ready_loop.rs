@@ -5,15 +5,16 @@ use std::sync::{Arc, Mutex, PoisonError};
 use ch01_single_node_cluster::{NODE, config, start};
 use ex01_single_node_cluster::ready_loop::{lead, turn};
 use raft_kernel::{
-    Change, ConfChange, Event, HardState, MemoryStorage, RawNode, Role, Storage as _,
+    Change, ConfChange, Entry, Event, HardState, MemoryStorage, Message, MessageBody, Payload,
+    RawNode, Role, Storage as _,
 };
 
 /// Longer than any election timeout.
 const MAX_TICKS: u32 = 50;
 
 /// A node that became the leader with the student's loop.
-fn leader() -> (RawNode<MemoryStorage>, MemoryStorage, u32) {
-    let (mut raft, storage) = start(1).expect("a new node");
+fn leader(seed: u64) -> (RawNode<MemoryStorage>, MemoryStorage, u32) {
+    let (mut raft, storage) = start(seed).expect("a new node");
     match lead(&mut raft, &storage, MAX_TICKS) {
         Ok(ticks) => (raft, storage, ticks),
         Err(error) => panic!(
@@ -23,37 +24,105 @@ fn leader() -> (RawNode<MemoryStorage>, MemoryStorage, u32) {
     }
 }
 
-#[test]
-fn a_single_node_leads_after_its_election_timeout() {
-    let (raft, _, ticks) = leader();
-    assert!(
-        raft.role() == Role::Leader,
-        "lead() returned while the node was a {}. Return when raft.role() is Role::Leader.",
-        raft.role()
-    );
-    let (mut reference, storage) = start(1).expect("a new node");
-    let mut expected = 0;
+/// Elects a node with the chapter's loop, and returns the number of ticks.
+fn elect(raft: &mut RawNode<MemoryStorage>, storage: &MemoryStorage) -> u32 {
+    let mut ticks = 0;
     loop {
-        while reference.has_ready() {
-            ch01_single_node_cluster::turn(&mut reference, &storage).expect("a turn");
+        while raft.has_ready() {
+            ch01_single_node_cluster::turn(raft, storage).expect("a turn");
         }
-        if reference.role() == Role::Leader {
-            break;
+        if raft.role() == Role::Leader {
+            return ticks;
         }
-        reference.tick().expect("a tick");
-        expected += 1;
+        raft.tick().expect("a tick");
+        ticks += 1;
     }
+}
+
+fn ticks_needed(seed: u64) -> u32 {
+    let (mut raft, storage) = start(seed).expect("a new node");
+    elect(&mut raft, &storage)
+}
+
+/// The stored hard state and last index at the moment when a node last became the leader.
+type AtElection = Arc<Mutex<Option<(HardState, u64)>>>;
+
+fn watched_node() -> (RawNode<MemoryStorage>, MemoryStorage, AtElection) {
+    let storage = MemoryStorage::new();
+    let seen = AtElection::default();
+    let (watched, note) = (storage.clone(), Arc::clone(&seen));
+    let on_event = move |event: Event| {
+        if let Event::BecameRole {
+            role: Role::Leader, ..
+        } = event
+        {
+            let stored = (
+                watched.hard_state(),
+                watched.last_index().expect("an index"),
+            );
+            *note.lock().unwrap_or_else(PoisonError::into_inner) = Some(stored);
+        }
+    };
+    let mut raft = RawNode::with_events(&config(1), storage.clone(), on_event).expect("a new node");
+    raft.bootstrap([(NODE, "")]).expect("a new cluster");
+    (raft, storage, seen)
+}
+
+/// Puts an entry into the same `Ready` as a vote, so that the election shows when it is stored.
+fn check_that_entries_are_stored_before_advance() {
+    let (mut raft, storage, seen) = watched_node();
+    elect(&mut raft, &storage);
+    let entry = Entry {
+        term: 3,
+        index: 3,
+        payload: Payload::Empty,
+    };
+    let body = MessageBody::AppendEntries {
+        prev_index: 2,
+        prev_term: 2,
+        commit: 2,
+        entries: vec![entry].into(),
+    };
+    let message = Message {
+        from: 2,
+        to: NODE,
+        term: 3,
+        body,
+    };
+    raft.step(message).expect("the node accepts the entry");
+    raft.campaign().expect("an election");
+    let outcome = turn(&mut raft, &storage);
+    let seen = *seen.lock().unwrap_or_else(PoisonError::into_inner);
     assert!(
-        ticks == expected,
-        "lead() returned {ticks} ticks, but the chapter's loop needs {expected}. A tick is one \
-         call of raft.tick(). Turn the loop until has_ready() is false before the next tick: \
-         unfinished work delays an election."
+        matches!(seen, Some((_, 3))),
+        "One Ready contained entry 3 and a vote. turn() returned {outcome:?}, but the node did not \
+         become the leader with entry 3 in its storage. The entries, too, must be stored before \
+         advance()."
     );
 }
 
 #[test]
+fn a_single_node_leads_after_its_election_timeout() {
+    for seed in 1..=20 {
+        let (raft, _, ticks) = leader(seed);
+        assert!(
+            raft.role() == Role::Leader,
+            "lead() returned while the node was a {}. Return when raft.role() is Role::Leader.",
+            raft.role()
+        );
+        let expected = ticks_needed(seed);
+        assert!(
+            ticks == expected,
+            "lead() returned {ticks} ticks, but the chapter's loop needs {expected}. A tick is one \
+             call of raft.tick(). Turn the loop until has_ready() is false before the next tick: \
+             unfinished work delays an election."
+        );
+    }
+}
+
+#[test]
 fn no_work_is_left_when_lead_returns() {
-    let (raft, storage, _) = leader();
+    let (mut raft, storage, _) = leader(1);
     assert!(
         !raft.has_ready(),
         "lead() returned, but the engine still has work for you. Turn the loop until has_ready() \
@@ -66,11 +135,23 @@ fn no_work_is_left_when_lead_returns() {
          leader's empty entry. It ends at {last}. Do you append ready.append.entries in every \
          turn?"
     );
+
+    for command in [10, 20] {
+        raft.propose(vec![command]).expect("a proposal");
+    }
+    let outcome = lead(&mut raft, &storage, MAX_TICKS);
+    let (has_ready, last) = (raft.has_ready(), storage.last_index().expect("an index"));
+    assert!(
+        outcome.is_ok() && !has_ready && last == 4,
+        "The node was already the leader, and had entries 3 and 4 to store. lead() returned \
+         {outcome:?}. Now has_ready() is {has_ready}, and the stored log ends at {last}. No work \
+         may be left."
+    );
 }
 
 #[test]
 fn the_hard_state_is_stored() {
-    let (_, storage, _) = leader();
+    let (_, storage, _) = leader(1);
     let stored = storage.hard_state();
     let expected = HardState {
         term: 2,
@@ -87,22 +168,10 @@ fn the_hard_state_is_stored() {
 
 #[test]
 fn a_vote_is_stored_before_it_counts() {
-    let storage = MemoryStorage::new();
-    let seen = Arc::new(Mutex::new(None));
-    let (watched, note) = (storage.clone(), Arc::clone(&seen));
-    let on_event = move |event: Event| {
-        if let Event::BecameRole {
-            role: Role::Leader, ..
-        } = event
-        {
-            *note.lock().unwrap_or_else(PoisonError::into_inner) = Some(watched.hard_state());
-        }
-    };
-    let mut raft = RawNode::with_events(&config(1), storage.clone(), on_event).expect("a new node");
-    raft.bootstrap([(NODE, "")]).expect("a new cluster");
+    let (mut raft, storage, seen) = watched_node();
     let outcome = lead(&mut raft, &storage, MAX_TICKS);
     let seen = *seen.lock().unwrap_or_else(PoisonError::into_inner);
-    let Some(stored) = seen else {
+    let Some((stored, _)) = seen else {
         panic!("The node never became the leader: {outcome:?}.");
     };
     assert!(
@@ -111,14 +180,23 @@ fn a_vote_is_stored_before_it_counts() {
          the leader was not stored. advance() does not do the work. It tells the engine that you \
          have done everything, and the engine relies on it. So it comes last."
     );
+    check_that_entries_are_stored_before_advance();
 }
 
 #[test]
 fn a_committed_configuration_change_takes_effect() {
-    let (mut raft, storage, _) = leader();
+    let (mut raft, storage, _) = leader(1);
+    raft.propose(vec![10]).expect("a proposal");
     let change = ConfChange::single(Change::AddLearner(2));
     raft.propose_conf_change(change)
         .expect("the leader accepts the change");
+    raft.propose(vec![20]).expect("a proposal");
+    turn(&mut raft, &storage).expect("a turn of the loop");
+    assert!(
+        raft.status().config.learners.is_empty(),
+        "A change took effect in the first call of turn() after it was proposed. That Ready only \
+         asks you to store it. turn() handles one Ready, and applies only ready.apply.entries."
+    );
     // The new learner does not exist, so there is a message for it in every turn.
     for _ in 0..10 {
         if raft.has_ready() {
@@ -145,4 +223,16 @@ fn lead_gives_up_on_a_node_that_can_never_lead() {
         "This node is in no configuration and can never become the leader, but lead() returned \
          {outcome:?}. It should return an error after {MAX_TICKS} ticks."
     );
+
+    let needed = ticks_needed(1);
+    for max_ticks in [needed, needed - 1, 0] {
+        let (mut raft, storage) = start(1).expect("a new node");
+        let outcome = lead(&mut raft, &storage, max_ticks).map_err(|_| "an error");
+        assert!(
+            outcome.is_ok() == (max_ticks == needed),
+            "This node needs {needed} ticks to become the leader. With max_ticks = {max_ticks}, \
+             lead() returned {outcome:?}. It should give up only after exactly max_ticks ticks and \
+             the work that they cause."
+        );
+    }
 }

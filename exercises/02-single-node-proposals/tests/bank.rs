@@ -25,6 +25,81 @@ fn balances(bank: &Bank) -> Vec<u64> {
     (0..=255).map(|account| bank.balance(account)).collect()
 }
 
+/// The kinds of commands, one for each claim.
+#[derive(Clone, Copy, PartialEq)]
+enum Kind {
+    Deposit,
+    Transfer,
+    ToItself,
+    Overdraft,
+}
+
+const ACCOUNTS: [u8; 3] = [1, 0, 255];
+const AMOUNTS: [u8; 3] = [1, 255, 0];
+
+/// Applies a command to a model of the bank.
+fn model(balances: &mut [u64; 256], command: &[u8]) -> Kind {
+    let (first, amount) = (
+        usize::from(command[0]),
+        u64::from(command[command.len() - 1]),
+    );
+    match *command {
+        [_, _, _] if amount > balances[first] => Kind::Overdraft,
+        [from, to, _] if from == to => Kind::ToItself,
+        [_, to, _] => {
+            balances[first] -= amount;
+            balances[usize::from(to)] += amount;
+            Kind::Transfer
+        }
+        _ => {
+            balances[first] += amount;
+            Kind::Deposit
+        }
+    }
+}
+
+/// Tries all logs of up to three commands, each of which is a deposit or of this kind.
+fn check_short_logs(kind: Kind) {
+    let mut commands = Vec::new();
+    for amount in AMOUNTS {
+        for account in ACCOUNTS {
+            commands.push(vec![account, amount]);
+            commands.extend(ACCOUNTS.map(|to| vec![account, to, amount]));
+        }
+    }
+    for length in 1..=3 {
+        for number in 0..commands.len().pow(length) {
+            let digits = (0..length).map(|at| number / commands.len().pow(at) % commands.len());
+            let log: Vec<_> = digits.map(|digit| &commands[digit][..]).collect();
+            check_log(kind, &log);
+        }
+    }
+}
+
+fn check_log(kind: Kind, log: &[&[u8]]) {
+    let (mut bank, mut balances) = (Bank::default(), [0; 256]);
+    let (mut outcome, mut expected) = (Ok(()), Ok(()));
+    for command in log {
+        expected = match model(&mut balances, command) {
+            other if other != kind && other != Kind::Deposit => return,
+            Kind::Overdraft => Err(NotEnough),
+            _ => Ok(()),
+        };
+        outcome = bank.apply(command);
+    }
+    let found: [u64; 3] = ACCOUNTS.map(|account| bank.balance(account));
+    let balances = ACCOUNTS.map(|account| balances[usize::from(account)]);
+    assert!(
+        matches!(
+            (&outcome, &expected),
+            (Ok(()), Ok(())) | (Err(NotEnough), Err(_))
+        ) && found == balances,
+        "A new bank applies {log:?}. The last command should return {expected:?}, and leave \
+         {balances:?} in the accounts {ACCOUNTS:?}. Yours returns {outcome:?}, and leaves \
+         {found:?}."
+    );
+}
+
 #[test]
 fn a_deposit_is_added_to_the_balance() {
     let mut bank = bank();
@@ -35,6 +110,7 @@ fn a_deposit_is_added_to_the_balance() {
         "The deposits were 100 and 5 into account 1, and 50 into account 2. The balances of \
          accounts 1, 2 and 3 should be 105, 50 and 0, but they are {balances:?}."
     );
+    check_short_logs(Kind::Deposit);
 }
 
 #[test]
@@ -47,6 +123,7 @@ fn a_transfer_moves_money_between_accounts() {
         "Account 1 had 100 and account 2 had 50. After a transfer of 30 from 1 to 2 they should \
          have 70 and 80. They have {balances:?}, and apply() returned {outcome:?}."
     );
+    check_short_logs(Kind::Transfer);
 }
 
 #[test]
@@ -59,6 +136,7 @@ fn a_transfer_to_the_same_account_changes_nothing() {
         "Account 1 had 100 and transferred 30 to itself. Now it has {balance}. If you read both \
          balances before you write them, the second write overwrites the first."
     );
+    check_short_logs(Kind::ToItself);
 }
 
 #[test]
@@ -80,6 +158,7 @@ fn a_transfer_of_more_than_the_balance_is_refused() {
             balances(&bank).iter().sum::<u64>()
         );
     }
+    check_short_logs(Kind::Overdraft);
 }
 
 #[test]
@@ -92,7 +171,9 @@ fn an_unknown_command_is_refused_and_changes_nothing() {
             matches!(outcome, Err(NotACommand)) && balances(&bank) == balances(&self::bank()),
             "{command:?} is not a command, because it has neither two nor three bytes. The state \
              machine cannot know what the client meant, so it must not guess. It should return \
-             NotACommand, but apply() returned {outcome:?}."
+             NotACommand, and leave 100 and 50 in accounts 1 and 2. apply() returned {outcome:?}, \
+             and left {:?}.",
+            [1, 2].map(|account| bank.balance(account))
         );
     }
 }
@@ -124,9 +205,16 @@ fn nodes_with_the_same_log_have_the_same_balances() {
         }
     }
     assert!(
-        balances(&here) == balances(&elsewhere) && refused > 0,
-        "Two nodes applied the same log, but their balances differ: {here:?} and {elsewhere:?}. \
-         {refused} commands were refused. A state machine may depend only on its state and the \
-         command."
+        balances(&here) == balances(&elsewhere),
+        "Two nodes applied the same log, but their balances differ. A state machine may depend \
+         only on its state and the command."
+    );
+    let has_changed = balances(&here) != balances(&Bank::default());
+    assert!(
+        has_changed && refused > 0,
+        "Two nodes applied a log with deposits, and with transfers that exceed the balance. They \
+         agree, but they refused {refused} commands, and accounts 0 to 2 have {:?}. The deposits \
+         must take effect, and those transfers must be refused.",
+        &balances(&here)[..3]
     );
 }

@@ -1,12 +1,14 @@
 //! Tests the answers to callers, with the chapter's node and with logs of several leaders.
 
+use std::cmp::Ordering;
 use std::collections::BTreeSet;
+use std::mem::discriminant;
 
 use ch01_single_node_cluster::{config, start};
 use ch02_single_node_proposals::{CommandList, propose, turn};
 use ex02_single_node_proposals::waiting::Fate::{Applied, Lost};
 use ex02_single_node_proposals::waiting::{Fate, Ticket, Waiting};
-use raft_kernel::{Entry, Payload, Proposed, Role};
+use raft_kernel::{Change, ConfChange, Entry, Payload, Proposed, Role};
 
 fn entry(term: u64, index: u64, payload: Payload) -> Entry {
     Entry {
@@ -30,6 +32,115 @@ fn plain(told: &[(Ticket, Fate)]) -> Vec<(u64, bool)> {
     plain.collect()
 }
 
+/// What an applied entry means for a caller. There is one case for each claim.
+#[derive(Clone, Copy, PartialEq)]
+enum Case {
+    OwnEntry,
+    AlreadyTold,
+    OtherCommand,
+    NoCommand,
+    LaterTerm,
+    Undecided,
+}
+
+impl Case {
+    fn of((index, term): (u64, u64), entry: &Entry) -> Option<Case> {
+        Some(match index.cmp(&entry.index) {
+            // The answer is overdue, which an earlier entry has shown.
+            Ordering::Less => return None,
+            Ordering::Equal if term == entry.term => Case::OwnEntry,
+            Ordering::Equal if entry.command().is_some() => Case::OtherCommand,
+            Ordering::Equal => Case::NoCommand,
+            Ordering::Greater if term < entry.term => Case::LaterTerm,
+            Ordering::Greater => Case::Undecided,
+        })
+    }
+
+    fn answer(self) -> Option<Fate> {
+        match self {
+            Case::OwnEntry => Some(Applied),
+            Case::OtherCommand | Case::NoCommand | Case::LaterTerm => Some(Lost),
+            Case::AlreadyTold | Case::Undecided => None,
+        }
+    }
+}
+
+/// Tries up to three callers with all logs of three entries, and checks the answers in one case.
+fn check_short_logs(case: Case) {
+    let mut groups = vec![Vec::new()];
+    for caller in (2..=4).flat_map(|term| (3..=5).map(move |index| (index, term))) {
+        for group in groups.clone().iter().filter(|group| group.len() < 3) {
+            groups.push([&group[..], &[caller]].concat());
+        }
+    }
+    // An answer that keeps only one caller for each index should not fail nearly every claim.
+    if matches!(case, Case::NoCommand | Case::LaterTerm) {
+        groups.retain(|group| group.iter().map(|it| it.0).is_sorted_by(|a, b| a < b));
+    }
+    groups.sort_by_key(Vec::len);
+    let change = Payload::ConfChange(ConfChange::single(Change::AddLearner(2)).into());
+    let payloads = [Payload::Command(vec![2].into()), Payload::Empty, change];
+    for callers in &groups {
+        let terms = (0..27).map(|number| [9, 3, 1].map(|unit| 2 + number / unit % 3));
+        for terms in terms.filter(|terms| terms.is_sorted()) {
+            for payload in &payloads {
+                let log: Vec<_> = (3..).zip(terms).collect();
+                check_log(case, callers, &log, payload);
+            }
+        }
+    }
+}
+
+/// Callers and entries are pairs of an index and a term. Entries without a caller carry `payload`.
+fn check_log(case: Case, callers: &[(u64, u64)], log: &[(u64, u64)], payload: &Payload) {
+    let mut waiting = Waiting::default();
+    let tickets = callers
+        .iter()
+        .map(|&(index, term)| waiting.appended(term, index).0);
+    let tickets: Vec<u64> = tickets.collect();
+    if BTreeSet::from_iter(&tickets).len() < tickets.len() {
+        assert!(
+            case != Case::AlreadyTold,
+            "Commands were appended at {callers:?}, as (index, term). Each caller needs a new \
+             ticket, but they got {tickets:?}."
+        );
+        return;
+    }
+    let mut answered = BTreeSet::new();
+    for (position, &(index, term)) in log.iter().enumerate() {
+        let entry = if callers.contains(&(index, term)) {
+            command(term, index)
+        } else {
+            entry(term, index, payload.clone())
+        };
+        let told = waiting.applied(&entry);
+        for (&caller, &ticket) in callers.iter().zip(&tickets) {
+            let actual = if answered.contains(&ticket) {
+                Some(Case::AlreadyTold)
+            } else {
+                Case::of(caller, &entry)
+            };
+            let found = told.iter().filter(|it| it.0.0 == ticket);
+            let found: Vec<Fate> = found.map(|it| it.1).collect();
+            let expected = Vec::from_iter(case.answer());
+            assert!(
+                actual != Some(case)
+                    || found
+                        .iter()
+                        .map(discriminant)
+                        .eq(expected.iter().map(discriminant)),
+                "Commands were appended at {callers:?}, as (index, term). Then {:?} were applied, \
+                 the last of them {} a command. For that entry, the caller of {caller:?} should \
+                 get the answers {expected:?}, but gets {found:?}. Each caller gets one answer, as \
+                 soon as the outcome is certain.",
+                &log[..=position],
+                entry.command().map_or("without", |_| "with")
+            );
+        }
+        answered.extend(told.iter().map(|it| it.0.0));
+    }
+}
+
 #[test]
 fn the_caller_of_an_applied_command_is_told() {
     let mut waiting = Waiting::default();
@@ -46,6 +157,7 @@ fn the_caller_of_an_applied_command_is_told() {
         "The command is entry 3 of term 2, and exactly that entry was applied. Its caller, \
          {ticket:?}, should get Applied. You answered {told:?}."
     );
+    check_short_logs(Case::OwnEntry);
 }
 
 #[test]
@@ -91,6 +203,7 @@ fn every_caller_of_a_real_node_is_told_once() {
         "All commands were applied in the order of their proposals. The answers should be \
          {expected:?}. You answered {told:?}."
     );
+    check_short_logs(Case::AlreadyTold);
 }
 
 #[test]
@@ -104,6 +217,7 @@ fn a_command_is_lost_if_another_takes_its_index() {
          command at the same index. {ticket:?} should get Lost, but you answered {told:?}. An \
          index alone does not identify an entry."
     );
+    check_short_logs(Case::OtherCommand);
 }
 
 #[test]
@@ -117,6 +231,7 @@ fn a_command_is_lost_if_an_empty_entry_takes_its_index() {
          3, and that was applied. {ticket:?} should get Lost, but you answered {told:?}. The empty \
          entry is not a command, but it decides the fate of one."
     );
+    check_short_logs(Case::NoCommand);
 }
 
 #[test]
@@ -134,6 +249,7 @@ fn a_caller_is_told_as_soon_as_its_entry_is_lost() {
          along the log, entry 7 will have at least term 3. If no more commands come, there is \
          never an entry 7, and its caller would wait forever."
     );
+    check_short_logs(Case::LaterTerm);
 }
 
 #[test]
@@ -151,4 +267,5 @@ fn a_caller_waits_while_its_entry_can_still_be_applied() {
         plain(&told) == [(new.0, true)],
         "Then entry 6 of term 3 was applied, which belongs to {new:?}. You answered {told:?}."
     );
+    check_short_logs(Case::Undecided);
 }
