@@ -1,12 +1,12 @@
-//! Compares the student's log with `MemoryStorage` in three states, then runs an engine on it.
+//! Compares the student's log with `MemoryStorage` in four states, then runs an engine on it.
 
 use std::ops::Range;
 
 use ch03_detour_memory_storage::{Operation, Place, case};
 use ex03_detour_memory_storage::answers::Log;
 use raft_kernel::{
-    Change, ConfChange, Config, Entries, Index, InitialState, MemoryResult, MemoryStorage, Message,
-    RawNode, Snapshot, Storage, Term,
+    Change, ConfChange, Config, Entries, Entry, Index, InitialState, MemoryResult, MemoryStorage,
+    Message, Payload, RawNode, Snapshot, Storage, Term,
 };
 
 const NO_LIMIT: u64 = u64::MAX;
@@ -25,7 +25,25 @@ fn log_of(storage: &MemoryStorage) -> MemoryResult<Log> {
 /// A log in three forms: a description, the engine's storage, and the student's log.
 type Subject = (&'static str, MemoryStorage, Log);
 
-fn subjects() -> [Subject; 3] {
+/// A log whose entries all differ in term and size.
+fn uneven() -> MemoryStorage {
+    let storage = MemoryStorage::from_snapshot(Snapshot {
+        index: 1,
+        term: 2,
+        ..Snapshot::default()
+    });
+    for (index, bytes) in (2..).zip([10, 60, 1, 30, 5]) {
+        let entry = Entry {
+            term: 2 * index,
+            index,
+            payload: Payload::Command(vec![7; bytes].into()),
+        };
+        storage.append(&[entry]).expect("there is no gap");
+    }
+    storage
+}
+
+fn subjects() -> [Subject; 4] {
     let pictured = || (case("read-entries").expect("the case exists").storage)();
     let forgotten = pictured();
     for operation in [Operation::CreateSnapshot(6), Operation::Compact(6)] {
@@ -37,6 +55,7 @@ fn subjects() -> [Subject; 3] {
         ("dummy entry 3, followed by entries 4 to 6", pictured()),
         ("dummy entry 6 without entries after it", forgotten),
         ("new and empty", MemoryStorage::new()),
+        ("dummy entry 1, followed by entries 2 to 6", uneven()),
     ]
     .map(|(name, storage)| {
         let log = log_of(&storage).expect("the storage is readable");
@@ -124,6 +143,18 @@ fn a_range_is_returned_completely_or_not_at_all() {
                  Unavailable. A caller that gets only some of the entries could mistake a part for \
                  the whole."
             );
+            assert!(
+                log.entries(start..end, NO_LIMIT).map(Entries::from)
+                    == storage.entries(start..end, NO_LIMIT),
+                "The log is {name}. Your entries({start}..{end}, no limit) returns the right \
+                 indexes, but with other terms or payloads."
+            );
+            let limited = indexes(log.entries(start..end, 1).map(Into::into));
+            assert!(
+                expected.is_ok() || limited == expected,
+                "The log is {name}. entries({start}..{end}, 1) should return {expected:?}, as it \
+                 does without a limit, but yours returns {limited:?}."
+            );
         }
     }
 }
@@ -145,6 +176,21 @@ fn a_limit_never_stops_replication() {
              the limit, with one exception: the first is always returned. Otherwise a follower \
              would never get anything."
         );
+    }
+
+    let [.., (name, storage, log)] = subjects();
+    let sizes: Vec<_> = log.entries.iter().map(Entry::size).collect();
+    for (start, end) in (2..=6).flat_map(|start| (start..=7).map(move |end| (start, end))) {
+        for limit in 0..=sizes.iter().sum() {
+            let answer = indexes(log.entries(start..end, limit).map(Into::into));
+            let expected = indexes(storage.entries(start..end, limit));
+            assert!(
+                answer == expected,
+                "The log is {name}, of {sizes:?} bytes. entries({start}..{end}, {limit}) should \
+                 return {expected:?}, but yours returns {answer:?}. Take the first entry of the \
+                 range, if it has one, and stop at the next entry that does not fit."
+            );
+        }
     }
 }
 

@@ -15,3 +15,6 @@ pub mod execute;
 pub mod owner;
 pub mod prediction;
 pub mod window;
+
+// An answer still compiles after the last step of its task has changed its imports to `super`.
+use ch04_detour_node_refactor::small::{Result, node, state};

@@ -7,8 +7,8 @@ use std::rc::Rc;
 use ch01_single_node_cluster::{NODE, Result, config};
 use ex04_detour_node_refactor::owner::{Machine, Node};
 use raft_kernel::{
-    AppendOutcome, Change, ConfChange, Entry, Index, MemoryStorage, Message, MessageBody, Payload,
-    Role, Storage as _,
+    AppendOutcome, Change, ConfChange, Entry, EntryId, Index, MemoryStorage, Message, MessageBody,
+    Payload, Role, Storage as _, VoteOutcome,
 };
 
 /// More turns than any test here needs.
@@ -33,6 +33,10 @@ struct Scene {
 }
 
 impl Scene {
+    fn commands(&self) -> Vec<u8> {
+        self.seen.iter().map(|seen| seen.command).collect()
+    }
+
     /// Simulates the other node, which accepts and acknowledges every entry.
     fn take(&mut self, message: &Message) -> Option<Message> {
         let MessageBody::AppendEntries {
@@ -129,7 +133,92 @@ fn watched() -> Rc<RefCell<Scene>> {
         node.propose(&[command]).expect("the proposal is accepted");
         settle(&mut node, &scene).expect("a turn of the loop");
     }
+    let commands = scene.borrow().commands();
+    assert!(
+        commands == [10, 20, 30],
+        "10, 20 and 30 were proposed, but the state machine got {commands:?}."
+    );
     scene
+}
+
+/// Checks that the node is elected at the same tick as the chapter's node with this seed.
+fn check_seed(seed: u64) -> Result<()> {
+    let mut node = Node::start(seed, Watcher::default())?;
+    let mut reference = ch04_detour_node_refactor::Node::start(seed)?;
+    for ticks in 0..2 * config(seed).election_ticks {
+        settle(&mut node, &RefCell::default())?;
+        while reference.turn()?.is_some() {}
+        let [found, expected] = [node.status(), reference.status()].map(|it| it.soft_state.role);
+        assert!(
+            found == expected,
+            "With the seed {seed}, the node should be a {expected} after {ticks} ticks, but yours \
+             is a {found}. Configure the engine as on the page, with the given seed."
+        );
+        node.tick()?;
+        reference.tick()?;
+    }
+    Ok(())
+}
+
+/// Checks that one turn stores a batch of entries, and that the next one applies it.
+fn check_single_turns() -> Result<()> {
+    let watcher = Watcher::default();
+    let scene = Rc::clone(&watcher.0);
+    let mut node = leader(watcher, &scene);
+    node.propose(&[20])?;
+    node.propose_conf_change(ConfChange::single(Change::AddLearner(3)))?;
+    node.propose(&[10])?;
+    for (turn, expected) in [(1, (true, vec![], false)), (2, (true, vec![20, 10], true))] {
+        let was_busy: bool = node.turn(&mut drop)?;
+        let has_learner = node.status().config.learners.iter().any(|id| id == 3);
+        let found = (was_busy, scene.borrow().commands(), has_learner);
+        assert!(
+            found == expected,
+            "20, a configuration change and 10 were proposed together. One turn stores them, and \
+             the next applies them. After turn {turn}, its result, the applied commands and \
+             whether the change is in effect should be {expected:?}, but are {found:?}."
+        );
+    }
+    Ok(())
+}
+
+/// Lets two candidates ask for a vote at once, and inspects the storage when the node grants it.
+fn check_vote(node: &mut Node<Watcher>) -> Result<()> {
+    let term = 4;
+    for from in [2, 3] {
+        let body = MessageBody::RequestVote {
+            last_index: 100,
+            last_term: 3,
+            committed: EntryId::default(),
+            // Otherwise, a node that has just heard from a leader may ignore the request.
+            transfer: true,
+        };
+        node.step(Message {
+            from,
+            to: NODE,
+            term,
+            body,
+        })?;
+    }
+    let (storage, mut answered) = (node.storage().clone(), Vec::new());
+    node.turn(&mut |message| {
+        answered.push(message.to);
+        let stored = storage.hard_state();
+        assert!(
+            message.body != MessageBody::RequestVoteResponse(VoteOutcome::Granted)
+                || (stored.term, stored.vote) == (term, Some(2)),
+            "The node gave node 2 its vote in term {term}, but its storage contained {stored:?}. \
+             After a crash, it could vote again in that term. Persist the hard state before you \
+             send."
+        );
+    })?;
+    answered.sort_unstable();
+    assert!(
+        answered == [2, 3],
+        "One Ready had a message for each of the nodes 2 and 3, but you sent messages to \
+         {answered:?}."
+    );
+    Ok(())
 }
 
 #[test]
@@ -153,6 +242,10 @@ fn any_state_machine_gets_the_commands() {
         "This state machine starts at 1000 and adds up the bytes of its commands, which were [1, \
          2] and [3, 4]. The sum should be 1010, but it is {sum}."
     );
+    check_single_turns().expect("the node keeps running");
+    (1..=5)
+        .try_for_each(check_seed)
+        .expect("the node keeps running");
 }
 
 #[test]
@@ -208,6 +301,7 @@ fn a_message_promises_only_what_is_stored() {
         "A leader sent entry {}, but the node did not acknowledge it.",
         prev_index + 1
     );
+    check_vote(&mut node).expect("the node keeps running");
 }
 
 #[test]
@@ -228,11 +322,6 @@ fn the_commit_index_is_stored_before_an_entry_is_applied() {
 fn messages_are_sent_before_entries_are_applied() {
     let scene = watched();
     let scene = scene.borrow();
-    let commands: Vec<u8> = scene.seen.iter().map(|seen| seen.command).collect();
-    assert!(
-        commands == [10, 20, 30],
-        "10, 20 and 30 were proposed, but the state machine got {commands:?}."
-    );
     for seen in &scene.seen {
         assert!(
             seen.told >= seen.index,
@@ -251,18 +340,27 @@ fn a_failed_command_is_not_reported_as_applied() {
     let watcher = Watcher::default();
     let scene = Rc::clone(&watcher.0);
     let mut node = leader(watcher, &scene);
-    node.propose(&[13]).expect("the proposal is accepted");
+    let failed = node.storage().last_index().expect("an index") + 2;
+    for command in [12, 13, 14] {
+        node.propose(&[command]).expect("the proposal is accepted");
+    }
     let outcome = settle(&mut node, &scene);
     assert!(
         outcome.is_err(),
         "The state machine returned an error for command 13, but turn() did not. A node that could \
          not apply a command must not continue as if it had applied it."
     );
-    let (applied, last) = (node.status().applied, node.storage().last_index());
+    let applied = node.status().applied;
     assert!(
-        last.is_ok_and(|last| applied < last),
-        "The state machine failed at the last entry, but the engine believes that everything up to \
+        applied < failed,
+        "The state machine failed at entry {failed}, but the engine believes that everything up to \
          {applied} has been applied. advance() does not apply anything. It reports that everything \
          is done, so it comes last, and must not be called after an error."
+    );
+    let commands = scene.borrow().commands();
+    assert!(
+        commands == [12],
+        "12, 13 and 14 were committed together, and 13 failed. The node must stop there, but the \
+         state machine has applied {commands:?}."
     );
 }

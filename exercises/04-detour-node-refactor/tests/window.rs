@@ -4,7 +4,9 @@ use ch01_single_node_cluster::{NODE, Result, config};
 use ch02_single_node_proposals::{CommandList, turn};
 use ch04_detour_node_refactor::Node;
 use ex04_detour_node_refactor::window;
-use raft_kernel::{EntryId, MemoryStorage, Message, MessageBody, RawNode, Role, VoteOutcome};
+use raft_kernel::{
+    EntryId, MemoryStorage, Message, MessageBody, RawNode, Role, Storage as _, VoteOutcome,
+};
 
 /// A leader with commands 10, 20 and 30.
 fn leader() -> Result<Node> {
@@ -74,9 +76,7 @@ fn it_votes_twice_in_a_term() {
              forget its vote, but not the term.",
             node.storage().hard_state()
         ),
-        Err(error) => panic!(
-            "The node could not restart: {error}. Leave the log as it is: a vote is not an entry."
-        ),
+        Err(error) => panic!("The node could not restart: {error}. Only its vote needs to change."),
     }
 }
 
@@ -98,12 +98,13 @@ fn its_history_can_be_changed_unnoticed() {
 #[test]
 fn it_stops_at_its_next_command() {
     let mut node = harmed(window::make_it_stop);
+    let last = node.storage().last_index().expect("an index");
     node.propose(40).expect("the engine has noticed nothing");
     let mut turns = std::iter::from_fn(|| node.turn().transpose());
     assert!(
         turns.any(|turn| turn.is_err()),
-        "The node accepted 40 and continued as usual. An append replaces whatever is at its index, \
-         so an extra entry does no damage. But a storage refuses a gap, so the log must end too \
-         early."
+        "You left a log that ends at entry {last}. The node stored 40 as entry 6, and continued as \
+         usual. An append replaces whatever is at its index, so an extra entry does no damage. But \
+         a storage refuses a gap, so the log must end too early."
     );
 }

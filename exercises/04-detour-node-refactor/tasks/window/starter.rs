@@ -1,9 +1,9 @@
 //! Break: damage a node through a loophole.
 //!
 //! The fields of the chapter's `Node` are private, so that no other code can change them. One
-//! loophole remains: `node.raft().storage()`, here shortened to `node.storage()`, returns the
-//! storage, and any code that has a `MemoryStorage` can write to it. Use this loophole to cause
-//! three kinds of damage.
+//! loophole remains: a node lets others read its storage, and any code that has a `MemoryStorage`
+//! can write to it. In this task, you get the storage with `node.storage()`. Use this loophole to
+//! cause three kinds of damage.
 //!
 //! The node is the leader in term 2. Its log is the one in the chapter's output: 10, 20 and 30 are
 //! entries 3, 4 and 5.
