@@ -12,3 +12,6 @@ pub mod prediction;
 pub mod stage;
 pub mod story;
 pub mod verdict;
+
+// An answer still compiles after the last step of its task has changed its imports to `super`.
+use ch05_two_node_cluster::small::{Result, node};

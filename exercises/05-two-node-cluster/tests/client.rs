@@ -9,6 +9,8 @@ use raft_kernel::{Change, ConfChange, DropReason, NodeId};
 
 /// The maximum number of attempts that the client may make.
 const TRIES: usize = 10;
+/// Members whose ids say nothing about their positions.
+const MEMBERS: [NodeId; 4] = [4, 2, 9, 6];
 /// The outcome if the command has been applied.
 const DONE: Outcome = Outcome::Applied { index: 7 };
 
@@ -22,18 +24,96 @@ fn dropped(leader: Option<NodeId>) -> Outcome {
 
 /// Runs the client with these answers, and returns its conclusion and the nodes that it asked. The
 /// last answer repeats.
-fn told(answers: &[Outcome]) -> (Conclusion, Vec<NodeId>) {
+fn run(members: &[NodeId], answers: &[Option<Outcome>], tries: usize) -> (Conclusion, Vec<NodeId>) {
     let mut asked = Vec::new();
     let mut ask = |id| {
         asked.push(id);
         assert!(
-            asked.len() <= TRIES,
-            "The client may ask at most {TRIES} times, but it asks again."
+            asked.len() <= 10 * TRIES,
+            "The client may ask at most {tries} times, but it keeps asking."
         );
-        answers.get(asked.len() - 1).or(answers.last()).copied()
+        answers[asked.len().min(answers.len()) - 1]
     };
-    let conclusion = insist(&[1, 2, 3], &mut ask, TRIES);
+    let conclusion = insist(members, &mut ask, tries);
     (conclusion, asked)
+}
+
+fn told(answers: &[Outcome]) -> (Conclusion, Vec<NodeId>) {
+    let answers: Vec<_> = answers.iter().copied().map(Some).collect();
+    run(&[1, 2, 3], &answers, TRIES)
+}
+
+/// All sequences of up to three answers that allow another attempt, shortest first. Omits those
+/// that the client does not get past, because that mistake belongs to only one claim.
+fn histories() -> Vec<Vec<Option<Outcome>>> {
+    let mut histories = vec![Vec::new()];
+    let mut next = 0;
+    while histories[next].len() < 3 {
+        for answer in [
+            dropped(None),
+            dropped(Some(9)),
+            dropped(Some(4)),
+            Outcome::Replaced,
+        ] {
+            histories.push([&histories[next][..], &[Some(answer)]].concat());
+        }
+        next += 1;
+    }
+    histories.retain(|history| {
+        let answers = [&history[..], &[Some(DONE)]].concat();
+        history.is_empty() || run(&MEMBERS, &answers, TRIES).1.len() > history.len()
+    });
+    histories
+}
+
+/// Checks that the client stops at `answer`, whatever came before, even in its last attempt.
+fn check_stop(answer: Option<Outcome>, is_right: fn(Conclusion) -> bool, expected: &str) {
+    for mut answers in histories() {
+        answers.push(answer);
+        for tries in [TRIES, answers.len()] {
+            let (conclusion, asked) = run(&MEMBERS, &answers, tries);
+            let gave_up_early = tries < TRIES && asked.len() < tries;
+            assert!(
+                gave_up_early || asked.len() == answers.len() && is_right(conclusion),
+                "With tries = {tries}, the answers were {answers:?}. The client should stop there, \
+                 and conclude {expected}. It asked {asked:?} and concluded {conclusion:?}."
+            );
+        }
+    }
+}
+
+/// Checks that the client asks again after `answer`, whatever came before.
+fn check_retry(answer: Outcome, leader: Option<NodeId>) {
+    for mut answers in histories() {
+        answers.push(Some(answer));
+        let (conclusion, asked) = run(&MEMBERS, &[&answers[..], &[Some(DONE)]].concat(), TRIES);
+        let allowed = leader.map_or(MEMBERS.to_vec(), |id| vec![id]);
+        assert!(
+            asked
+                .get(answers.len())
+                .is_some_and(|id| allowed.contains(id)),
+            "The members are {MEMBERS:?}, and the first answers were {answers:?}. The next node to \
+             ask is one of {allowed:?}. The client asked {asked:?} and concluded {conclusion:?}."
+        );
+    }
+}
+
+/// Checks that the client asks each node in turn while all of them give this answer.
+fn check_rotation(answer: Outcome) {
+    for members in [&MEMBERS[..], &[5]] {
+        let (_, asked) = run(members, &[Some(answer)], TRIES);
+        assert!(
+            asked.starts_with(&members.repeat(2)),
+            "The members are {members:?}, and each answers {answer:?}. The client should ask each \
+             node in turn, and then start again. It asked {asked:?}."
+        );
+    }
+    let (_, asked) = run(&MEMBERS, &[Some(dropped(Some(9))), Some(answer)], TRIES);
+    assert!(
+        MEMBERS.iter().all(|id| asked.contains(id)),
+        "The members are {MEMBERS:?}. The first named node 9 as the leader, but all later answers \
+         were {answer:?}. The client should go on to the other nodes. It asked {asked:?}."
+    );
 }
 
 /// Whether the conclusion matches `DONE`.
@@ -50,6 +130,11 @@ fn after_applied_the_client_does_not_ask_again() {
          other node, and conclude Done(7). It asked the nodes {asked:?} and concluded \
          {conclusion:?}."
     );
+    check_stop(
+        Some(Outcome::Applied { index: 12 }),
+        |it| matches!(it, Done(12)),
+        "Done(12)",
+    );
 }
 
 #[test]
@@ -62,8 +147,11 @@ fn the_named_leader_is_asked_next() {
     );
     assert!(
         is_done(conclusion),
-        "Then the command is done, so the conclusion should be Done(7)."
+        "Then the command is done, so the conclusion should be Done(7), not {conclusion:?}."
     );
+    for leader in MEMBERS.map(Some) {
+        check_retry(dropped(leader), leader);
+    }
 }
 
 #[test]
@@ -74,6 +162,8 @@ fn without_a_leader_it_asks_again() {
         "The command was dropped twice because there was no leader yet. The third attempt would \
          have succeeded. The client asked the nodes {asked:?} and concluded {conclusion:?}."
     );
+    check_retry(dropped(None), None);
+    check_rotation(dropped(None));
 }
 
 #[test]
@@ -85,6 +175,8 @@ fn after_replaced_the_client_asks_again() {
          command never will be. This is certain, so asking again does no harm. The client asked \
          the nodes {asked:?} and concluded {conclusion:?}."
     );
+    check_retry(Outcome::Replaced, None);
+    check_rotation(Outcome::Replaced);
 }
 
 #[test]
@@ -97,6 +189,16 @@ fn a_client_that_gives_up_knows_that_nothing_was_done() {
          concluded {conclusion:?}.",
         asked.len()
     );
+    for answers in histories() {
+        let tries = answers.len();
+        let (conclusion, asked) = run(&MEMBERS, &[&answers[..], &[Some(DONE)]].concat(), tries);
+        assert!(
+            asked.len() == tries && matches!(conclusion, NotDone),
+            "With tries = {tries}, the answers were {answers:?}. Every call of ask is an attempt, \
+             so the client should stop there, and conclude NotDone. It asked {asked:?} and \
+             concluded {conclusion:?}."
+        );
+    }
 }
 
 /// Three voters, with node 1 as the leader.
@@ -154,6 +256,10 @@ fn leader_is_lost(has_crashed: bool) -> Result<(Conclusion, Vec<u8>)> {
     };
     let mut ask = |id| ask(id).expect("the nodes keep running");
     let conclusion = insist(&[1, 2, 3], &mut ask, TRIES);
+    assert!(
+        last_words.is_some(),
+        "The client concluded {conclusion:?} without asking node 1, the first member."
+    );
     Ok((conclusion, cluster.node(2).machine().commands().to_vec()))
 }
 
@@ -170,6 +276,11 @@ fn after_unknown_the_client_does_not_ask_again() {
         matches!(conclusion, Unclear),
         "The leader crashed, and the outcome was Unknown. The client cannot know whether 40 was \
          applied, but it concluded {conclusion:?}."
+    );
+    check_stop(
+        Some(Outcome::Unknown),
+        |it| matches!(it, Unclear),
+        "Unclear",
     );
 }
 
@@ -188,4 +299,5 @@ fn without_an_answer_the_client_does_not_ask_again() {
         "The leader did not answer in time. The client cannot know whether 40 was applied, but it \
          concluded {conclusion:?}."
     );
+    check_stop(None, |it| matches!(it, Unclear), "Unclear");
 }

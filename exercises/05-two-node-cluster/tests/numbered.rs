@@ -15,6 +15,62 @@ fn after(commands: &[[u8; 3]]) -> (u64, Vec<Option<u64>>) {
     (machine.total, answers)
 }
 
+/// The kinds of commands that a log may contain.
+#[derive(Clone, Copy, PartialEq)]
+enum Kind {
+    New,
+    Invalid,
+    Repeated,
+    Late,
+}
+
+/// Applies seeded logs of new commands and these `kinds`, from short to long. Checks every total,
+/// but the answers only for the kind `answered`.
+fn check_logs(kinds: &[Kind], answered: Option<Kind>) {
+    let mut seed = 1_usize;
+    let mut below = |limit: usize| {
+        seed = (seed * 75 + 74) % 65537;
+        seed % limit
+    };
+    for length in (1..=12).flat_map(|length| [length; 100]) {
+        let (mut machine, mut total, mut log) = (Total::default(), 0, Vec::new());
+        // Each client's commands, with their first answers.
+        let mut clients = [1, 0, 255].map(|client| (client, Vec::<(Vec<u8>, u64)>::new()));
+        for _ in 0..length {
+            let (client, sent) = &mut clients[below(3)];
+            let number = u8::try_from(sent.len() + 1).expect("the log is short");
+            let mut command = vec![*client, number, [7, 0, 255][below(3)]];
+            let (kind, expected) = match (kinds.get(below(kinds.len() + 1)), &sent[..]) {
+                (Some(Kind::Invalid), _) => {
+                    command.resize([0, 1, 2, 4, 6][below(5)], 1);
+                    (Kind::Invalid, None)
+                }
+                (Some(Kind::Repeated), [.., (last, answer)]) => {
+                    command.clone_from(last);
+                    (Kind::Repeated, Some(*answer))
+                }
+                (Some(Kind::Late), [older @ .., _]) if !older.is_empty() => {
+                    command.clone_from(&older[below(older.len())].0);
+                    (Kind::Late, None)
+                }
+                _ => {
+                    total += u64::from(command[2]);
+                    sent.push((command.clone(), total));
+                    (Kind::New, Some(total))
+                }
+            };
+            let answer: Option<u64> = machine.apply(&command);
+            let found: u64 = machine.total;
+            log.push(command);
+            assert!(
+                found == total && (answered != Some(kind) || answer == expected),
+                "The commands were {log:?}. The last one should return {expected:?}, and leave a \
+                 total of {total}. Yours returns {answer:?}, and leaves {found}."
+            );
+        }
+    }
+}
+
 #[test]
 fn every_new_command_is_done() {
     let commands = [[1, 1, 50], [1, 2, 50], [2, 1, 50], [2, 2, 7]];
@@ -31,6 +87,7 @@ fn every_new_command_is_done() {
         "Each answer is the total right after the command. The answers should be {expected:?}, but \
          yours are {answers:?}."
     );
+    check_logs(&[], Some(Kind::New));
 }
 
 #[test]
@@ -42,8 +99,9 @@ fn an_invalid_command_changes_nothing() {
     assert!(
         answers == [None; 3] && total == 0,
         "A command has three bytes. For everything else, apply() should return None and change \
-         nothing. It returned {answers:?}, and the state is {machine:?}."
+         nothing. It returned {answers:?}, and the total is {total}."
     );
+    check_logs(&[Kind::Invalid], Some(Kind::Invalid));
 }
 
 #[test]
@@ -55,6 +113,20 @@ fn a_repeated_command_is_applied_once() {
         "The commands were {commands:?}. The third repeats the first: it has the same client and \
          the same number. The total should be 57, but it is {total}. Commands from other clients \
          may come in between, so remember something about each client."
+    );
+    check_logs(&[Kind::Repeated], None);
+
+    let commands: Vec<_> = (0..=255).map(|client| [client, 1, 1]).collect();
+    let (total, _) = after(&commands.repeat(2));
+    assert!(
+        total == 256,
+        "256 clients added 1 each, and then all of them repeated that. The total is {total}."
+    );
+    let commands: Vec<_> = (1..=255).flat_map(|number| [[1, number, 1]; 2]).collect();
+    let (total, _) = after(&commands);
+    assert!(
+        total == 255,
+        "A client sent the commands 1 to 255 twice each, and each adds 1. The total is {total}."
     );
 }
 
@@ -68,6 +140,7 @@ fn it_gets_the_same_answer_again() {
          missed the first answer, which was 50. If it gets a different one now, it learns \
          something that was never true for its command. So remember the answer, too."
     );
+    check_logs(&[Kind::Repeated], Some(Kind::Repeated));
 }
 
 #[test]
@@ -84,6 +157,22 @@ fn a_late_copy_does_nothing() {
         answers[2].is_none(),
         "Nobody waits for the answer to a late copy, so it should be None. Yours is {:?}.",
         answers[2]
+    );
+    check_logs(&[Kind::Late, Kind::Repeated], Some(Kind::Late));
+
+    let commands = [
+        [1, 1, 50],
+        [1, 2, 7],
+        [2, 1, 1],
+        [1, 2, 7],
+        [1, 1, 50],
+        [1, 2, 7],
+    ];
+    let (_, answers) = after(&commands);
+    assert!(
+        answers[3] == answers[5],
+        "The commands were {commands:?}, and your answers are {answers:?}. The late copy must not \
+         change the answer to the repeated command."
     );
 }
 

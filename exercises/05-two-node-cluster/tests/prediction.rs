@@ -107,8 +107,8 @@ fn after_how_many_messages_both_have_it() {
     let seen = watch().messages_until_both_have_it;
     assert!(
         predicted == seen,
-        "You predict that node 2 has applied 50 after {predicted} messages. {}. An entry is \
-         committed as soon as node 1 knows that both nodes have stored it. At that moment, node 2 \
+        "You predict that node 2 has applied 50 after {predicted} messages. {}. Node 1 learns \
+         from node 2's response that the entry is committed. At that moment, node 2 \
          does not know it yet, and it applies only what it knows to be committed.",
         off(predicted, seen)
     );

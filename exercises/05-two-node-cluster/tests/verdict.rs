@@ -47,13 +47,23 @@ fn proposed() -> Cluster {
 }
 
 fn check(cluster: &mut Cluster, expected: Verdict, story: &str) {
-    let found = verdict(cluster.node(1).unwrap(), INDEX, TERM);
+    let story = format!("Node 1 of five appended entry {INDEX} in term {TERM}. {story}");
+    check_on(cluster, 1, (INDEX, TERM), expected, &story);
+}
+
+fn check_on(
+    cluster: &mut Cluster,
+    id: NodeId,
+    (index, term): (u64, u64),
+    expected: Verdict,
+    story: &str,
+) {
+    let found = verdict(cluster.node(id).unwrap(), index, term);
     assert!(
         found
             .as_ref()
             .is_ok_and(|found| discriminant(found) == discriminant(&expected)),
-        "Node 1 of five appended entry {INDEX} in term {TERM}. {story} You return {found:?}, but \
-         the verdict is {expected:?}."
+        "{story} You return {found:?}, but the verdict is {expected:?}."
     );
 }
 
@@ -65,6 +75,23 @@ fn a_proposal_is_pending_until_it_is_applied() {
     check(&mut cluster, Pending, "Only two nodes have stored it.");
     elect(&mut cluster, 1, &NODES);
     check(&mut cluster, Applied, "All nodes have applied it.");
+
+    cluster.node(1).unwrap().propose(&[50]).unwrap();
+    while let Some(message) = cluster.next_message().unwrap() {
+        let id = message.to;
+        let node = cluster.node(id).unwrap();
+        node.step(message).unwrap();
+        let status = node.raft().status();
+        let (commit, applied) = (status.hard_state.commit, status.applied);
+        for index in [INDEX, INDEX + 1] {
+            let story = format!(
+                "Node {id} is asked about its leader's entry {index}. Its commit index is \
+                 {commit}, and it has applied the entries up to {applied}."
+            );
+            let expected = if index <= applied { Applied } else { Pending };
+            check_on(&mut cluster, id, (index, TERM), expected, &story);
+        }
+    }
 }
 
 #[test]
@@ -76,6 +103,13 @@ fn another_applied_entry_replaces_it() {
         Replaced,
         "It has applied another leader's entry there.",
     );
+    cluster.node(3).unwrap().propose(&[50]).unwrap();
+    elect(&mut cluster, 3, &NODES);
+    let story = "Node 1 has applied a command of term 3 as entry 8.";
+    for (term, expected) in [(TERM, Replaced), (TERM + 1, Applied)] {
+        let story = format!("{story} It is asked about entry 8 of term {term}.");
+        check_on(&mut cluster, 1, (INDEX + 1, term), expected, &story);
+    }
 }
 
 #[test]
@@ -89,4 +123,13 @@ fn an_overwritten_entry_can_come_back() {
     check(&mut cluster, Pending, story);
     elect(&mut cluster, 2, &NODES);
     check(&mut cluster, Applied, "A later leader has committed it.");
+
+    let mut cluster = proposed();
+    cluster.node(1).unwrap().propose(&[50]).unwrap();
+    elect(&mut cluster, 1, &[2]);
+    elect(&mut cluster, 3, &[1]);
+    cluster.node(3).unwrap().propose(&[60]).unwrap();
+    elect(&mut cluster, 2, &NODES);
+    let story = "Node 3 appended entry 8 in term 3, but has applied an entry of term 2 there.";
+    check_on(&mut cluster, 3, (INDEX + 1, TERM + 1), Replaced, story);
 }

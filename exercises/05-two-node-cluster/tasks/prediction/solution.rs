@@ -46,7 +46,7 @@ pub struct Prediction {
 /// Your prediction.
 pub fn predict() -> Prediction {
     Prediction {
-        // One message carries both entries, and its response commits both.
+        // One message carries both entries, and its response tells node 1 that they are committed.
         messages_until_it_is_told: 2,
         // Node 2 learns from the next message that they are committed.
         messages_until_both_have_it: 3,

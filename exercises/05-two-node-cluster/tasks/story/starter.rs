@@ -5,7 +5,11 @@
 //! the page still pass.
 //!
 //! Write a seventh, with `time_out`, `tick`, `propose`, `talk`, and assertions about `describe`.
-//! It must pass on our engine, and fail on that one. To read the conversations, run:
+//! It must pass on our engine, and fail on that one.
+//!
+//! The cluster is given: leave out the line `let mut cluster = …` with which the page's stories
+//! begin, and use the parameter `cluster`. The tests call your story with a cluster for each
+//! engine. To read the conversations, run:
 //!
 //! ```text
 //! cargo test -p ex05-two-node-cluster --test story -- --nocapture --test-threads 1
