@@ -1,7 +1,7 @@
 //! Runs the student's story on the chapter's program, with and without the bug.
 
 use ex09_asynchronous_storage_writes::story::disk_story;
-use story_bugs::{a_term_had_two_leaders, assert_catches_bug, assert_passes};
+use story_bugs::{a_term_had_two_leaders, assert_catches_bug, assert_passes, events};
 
 const ADVICE: &str = "It needs a node that is asked for its vote while its disk is stalled, \
     and an assertion about who leads.";
@@ -28,6 +28,7 @@ fn the_bug_gives_one_term_two_leaders() {
     assert!(
         a_term_had_two_leaders(),
         "Your story notices the bug, but no term has had two leaders when its assertion fails. \
-         First, the voter must lose its vote, and support another candidate in the same term."
+         First, the voter must lose its vote, and support another candidate in the same term.{}",
+        events()
     );
 }

@@ -8,7 +8,7 @@ use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
 use std::panic::{catch_unwind, resume_unwind};
 
-use raft_kernel::{MemoryStorage, NodeId, RawNode, Role, Term};
+use raft_kernel::{MemoryStorage, NodeId, RawNode, Role, Snapshot, Term};
 
 include!(concat!(env!("OUT_DIR"), "/chapters.rs"));
 
@@ -18,6 +18,8 @@ pub type Story = fn() -> ch06::Result<()>;
 thread_local! {
     static HAS_BUG: Cell<bool> = const { Cell::new(cfg!(test)) };
     static LEADERS: RefCell<BTreeMap<Term, BTreeSet<NodeId>>> = RefCell::default();
+    static CANDIDATES: RefCell<BTreeSet<NodeId>> = RefCell::default();
+    static EVENTS: RefCell<Vec<&'static str>> = RefCell::default();
 }
 
 #[derive(Clone, Copy, PartialEq)]
@@ -39,7 +41,10 @@ enum Ending {
 #[track_caller]
 pub fn assert_passes(story: Story) {
     if let Ending::Error(why) | Ending::Panic(why) = run(story, Program::Correct) {
-        panic!("Your story must pass on the correct program, but it fails: {why}");
+        panic!(
+            "Your story must pass on the correct program, but it fails: {why}{}",
+            events()
+        );
     }
 }
 
@@ -53,10 +58,11 @@ pub fn assert_catches_bug(story: Story, advice: &str) {
     assert_passes(story);
     match run(story, Program::Buggy) {
         Ending::Panic(_) => {}
-        Ending::Passed => panic!("Your story also passes with the bug. {advice}"),
+        Ending::Passed => panic!("Your story also passes with the bug. {advice}{}", events()),
         Ending::Error(why) => panic!(
             "With the bug, your story stops with an error before any assertion fails: {why}\n\
-             Let it run to its end, and assert what should be true there."
+             Let it run to its end, and assert what should be true there.{}",
+            events()
         ),
     }
 }
@@ -66,6 +72,16 @@ pub fn a_term_had_two_leaders() -> bool {
     LEADERS.with_borrow(|terms| terms.values().any(|leaders| leaders.len() > 1))
 }
 
+/// Lists the events of this thread's last run that matter for the bug, as the end of a failure
+/// message. The grader tells misconceptions apart by their messages.
+pub fn events() -> String {
+    let events = EVENTS.with_borrow(|events| events.join("\n- "));
+    if events.is_empty() {
+        return events;
+    }
+    format!("\nIn that run, each of these happens at least once:\n- {events}")
+}
+
 fn run(story: Story, program: Program) -> Ending {
     match program {
         Program::Correct => println!("\nThe story, on the correct program:"),
@@ -73,6 +89,8 @@ fn run(story: Story, program: Program) -> Ending {
     }
     HAS_BUG.set(program == Program::Buggy);
     LEADERS.take();
+    CANDIDATES.take();
+    EVENTS.take();
     match catch_unwind(story) {
         Ok(Ok(())) => Ending::Passed,
         Ok(Err(error)) => Ending::Error(error.to_string()),
@@ -93,8 +111,35 @@ fn has_bug() -> bool {
     HAS_BUG.get()
 }
 
-fn record_leader(raft: &RawNode<MemoryStorage>) {
+fn record(event: &'static str) {
+    EVENTS.with_borrow_mut(|events| {
+        if !events.contains(&event) {
+            events.push(event);
+        }
+    });
+}
+
+fn record_restart(snapshot: &Snapshot) {
+    record(if snapshot.is_empty() {
+        "A node restarts without a snapshot."
+    } else if snapshot.conf_state.voters.is_empty() {
+        "A node restarts from a snapshot that lists no voters."
+    } else {
+        "A node restarts from a snapshot that lists the voters."
+    });
+}
+
+fn record_role(raft: &RawNode<MemoryStorage>) {
+    if raft.role() != Role::Follower {
+        CANDIDATES.with_borrow_mut(|nodes| nodes.insert(raft.id()));
+    }
+    if CANDIDATES.with_borrow(BTreeSet::len) > 1 {
+        record("A second node stands for election.");
+    }
     if raft.role() == Role::Leader {
         LEADERS.with_borrow_mut(|terms| terms.entry(raft.term()).or_default().insert(raft.id()));
+    }
+    if a_term_had_two_leaders() {
+        record("A term has two leaders.");
     }
 }
