@@ -1,4 +1,5 @@
 //! Runs three nodes that compact their logs up to the index that the student's function returns.
+//! Each test then checks its rule on every small status.
 
 use ch01_single_node_cluster::Result;
 use ch02_single_node_proposals::CommandList;
@@ -6,7 +7,7 @@ use ch05_two_node_cluster::by_hand::ByHand;
 use ch05_two_node_cluster::{Proposal, Replica};
 use ch06_two_node_snapshot::{Node, StateMachine};
 use ex06_two_node_snapshot::cut::cut;
-use raft_kernel::{Change, ConfChange, Message, MessageBody, NodeId, Role, Storage};
+use raft_kernel::{Change, ConfChange, Index, Message, MessageBody, NodeId, Role, Status, Storage};
 
 const SEED: u64 = 1;
 /// More messages and ticks than any test here needs.
@@ -115,6 +116,78 @@ fn told<T>(outcome: Result<T>) -> T {
     outcome.unwrap_or_else(|error| panic!("{error}"))
 }
 
+/// One call of the student's function.
+struct Call {
+    applied: Index,
+    /// The last applied entry that no node lacks.
+    all_have: Index,
+    limit: u64,
+    cut: Index,
+}
+
+impl Call {
+    /// The last entry that must be discarded because of the limit.
+    fn forced(&self) -> Index {
+        self.applied.saturating_sub(self.limit)
+    }
+
+    fn keeps_what_is_lacking(&self) -> bool {
+        self.cut.min(self.applied) <= self.all_have.max(self.forced())
+    }
+}
+
+/// Statuses of a follower, and of a leader with one follower that may be behind or silent.
+fn small_statuses() -> Vec<(Status, String)> {
+    let mut scene = told(Scene::new(100));
+    let [mut leader, mut follower] = [1, 2].map(|id| scene.nodes.node(id).status());
+    let mut statuses = Vec::new();
+    for (applied, commit) in (0..=6).flat_map(|index| [(index, index), (index, index + 1)]) {
+        for status in [&mut leader, &mut follower] {
+            (status.applied, status.hard_state.commit) = (applied, commit);
+        }
+        let has = format!("has applied {applied} entries, and its commit index is {commit}.");
+        statuses.push((follower.clone(), format!("A follower {has}")));
+        for peer in leader.progress.values_mut() {
+            (peer.match_index, peer.next) = (commit, commit + 1);
+        }
+        for (id, is_active) in [(2, true), (3, true), (3, false)] {
+            for match_index in 0..=commit {
+                let mut status = leader.clone();
+                let peer = status.progress.get_mut(&id).expect("it is a member");
+                (peer.match_index, peer.recently_active) = (match_index, is_active);
+                let silence = if is_active { "" } else { " and is silent" };
+                let words = format!(
+                    "The leader {has} Node {id} has {match_index} entries{silence}. The others \
+                     have {commit}."
+                );
+                statuses.push((status, words));
+            }
+        }
+    }
+    statuses
+}
+
+fn check_rule(rule: &str, holds: impl Fn(&Call) -> bool) {
+    for (status, words) in small_statuses() {
+        let applied = status.applied;
+        let matches = status.progress.values().map(|peer| peer.match_index);
+        let all_have = matches.fold(applied, Index::min);
+        for limit in [100, 3, 2, 1, 0] {
+            let cut = cut(&status, limit);
+            let call = Call {
+                applied,
+                all_have,
+                limit,
+                cut,
+            };
+            assert!(
+                holds(&call),
+                "{words} With a limit of {limit}, you return {cut}. {rule}"
+            );
+        }
+    }
+}
+
 #[test]
 fn entries_that_are_not_applied_stay() {
     // `cut_logs` checks each result.
@@ -135,6 +208,8 @@ fn entries_that_are_not_applied_stay() {
         }
         scene.settle(|_| true)
     })());
+    let rule = "The snapshot covers only applied entries, so all others must stay.";
+    check_rule(rule, |call| call.cut <= call.applied);
 }
 
 #[test]
@@ -153,6 +228,8 @@ fn entries_that_all_nodes_have_are_discarded() {
          still have {kept:?} entries. `limit` matters only if a node lacks entries. On a follower \
          `progress` is empty, because no node waits for entries from it."
     );
+    let rule = "An applied entry that no node lacks can be discarded.";
+    check_rule(rule, |call| call.cut >= call.all_have);
 }
 
 #[test]
@@ -173,6 +250,10 @@ fn a_follower_that_missed_messages_receives_entries() {
          snapshots, and has {commands:?}. It needed only four entries, but node 1 had discarded \
          them. An entry that a majority has is committed, but node 3 still lacks it."
     );
+    let rule = "Within the limit, the log keeps each entry that some node lacks.";
+    check_rule(rule, |call| {
+        call.all_have == 0 || call.keeps_what_is_lacking()
+    });
 }
 
 #[test]
@@ -191,6 +272,8 @@ fn a_lost_node_does_not_fill_the_disk() {
          not keep more, because node 3 may never come back, and one day the disk would be full. If \
          node 3 needs more, it can receive a snapshot."
     );
+    let rule = "The log never keeps more than `limit` applied entries.";
+    check_rule(rule, |call| call.cut >= call.forced());
 }
 
 #[test]
@@ -225,4 +308,8 @@ fn a_new_node_needs_only_one_snapshot() {
          if node 1 keeps the entries after it. A node without any entries (its `match_index` is 0) \
          needs those later entries too. If this happens every time, a new node never catches up."
     );
+    let rule = "Within the limit, the log also keeps the entries for a node that has none.";
+    check_rule(rule, |call| {
+        call.all_have > 0 || call.keeps_what_is_lacking()
+    });
 }
