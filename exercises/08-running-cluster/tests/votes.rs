@@ -49,19 +49,85 @@ fn message(term: Term, from: NodeId, to: NodeId, body: MessageBody) -> Message {
 struct Complaint {
     /// The position of the offending message, counting from 1, or 0 if there is no violation.
     number: usize,
+    /// Leaves out the student's wording, so that the same mistake always gets the same message.
     words: String,
 }
 
 fn complaint(messages: &[Message]) -> Complaint {
     let mut witness = Witness::default();
     for (number, message) in (1..).zip(messages) {
-        if let Err(said) = witness.hears(message) {
-            let words = format!("\"{said}\" about message {number}");
+        if witness.hears(message).is_err() {
+            let words = format!("a violation at message {number}");
             return Complaint { number, words };
         }
     }
     let (number, words) = (0, "nothing".to_owned());
     Complaint { number, words }
+}
+
+/// The voter, the term and the candidate, if the message shows a vote.
+fn vote_in(message: &Message) -> Option<(NodeId, Term, NodeId)> {
+    let Message { from, to, term, .. } = *message;
+    match message.body {
+        MessageBody::RequestVote { .. } => Some((from, term, from)),
+        MessageBody::RequestVoteResponse(VoteOutcome::Granted) => Some((from, term, to)),
+        _ => None,
+    }
+}
+
+fn describe(messages: &[Message]) -> String {
+    let lines = (1..).zip(messages).map(|(number, message)| {
+        let Message { from, to, term, .. } = message;
+        let does = match message.body {
+            MessageBody::RequestVote { .. } => "requests a vote from",
+            MessageBody::RequestVoteResponse(VoteOutcome::Granted) => "votes for",
+            MessageBody::RequestVoteResponse(_) => "refuses to vote for",
+            MessageBody::RequestPreVote { .. } => "requests a pre-vote from",
+            MessageBody::RequestPreVoteResponse(_) => "grants a pre-vote to",
+            _ => "answers a heartbeat from",
+        };
+        format!("  {number}. In term {term}, node {from} {does} node {to}.")
+    });
+    lines.collect::<Vec<_>>().join("\n")
+}
+
+/// Tries every sequence of up to four of these messages, shortest first. A sequence repeats a
+/// message only if the list does, and ends at its first violation.
+fn check_sequences(messages: &[Message]) {
+    let mut sequences = vec![(Vec::new(), messages.to_vec())];
+    for length in 1..=4 {
+        for (earlier, unused) in std::mem::take(&mut sequences) {
+            for next in 0..unused.len() {
+                let (mut sequence, mut unused) = (earlier.clone(), unused.clone());
+                let message = unused.remove(next);
+                let is_violation = vote_in(&message).is_some_and(|(voter, term, candidate)| {
+                    let mut votes = earlier.iter().filter_map(vote_in);
+                    votes.any(|vote| (vote.0, vote.1) == (voter, term) && vote.2 != candidate)
+                });
+                sequence.push(message);
+                let (expected, truth) = if is_violation {
+                    (length, "The last message shows a second vote in its term")
+                } else {
+                    (0, "No node votes for two candidates in one term")
+                };
+                let Complaint { number, words } = complaint(&sequence);
+                assert!(
+                    number == expected,
+                    "{truth}, but your witness reports {words}:\n{}",
+                    describe(&sequence)
+                );
+                if !is_violation {
+                    sequences.push((sequence, unused));
+                }
+            }
+        }
+    }
+}
+
+/// The votes that nodes 1 and 2 can give to nodes 3 and 4.
+fn votes(term: Term) -> Vec<Message> {
+    let pairs = [(1, 3), (1, 4), (2, 3), (2, 4)];
+    pairs.map(|(from, to)| answers(term, from, to, true)).into()
 }
 
 #[test]
@@ -76,6 +142,19 @@ fn a_second_vote_in_a_term_is_reported() {
         number == 4,
         "In term 2, nodes 1 and 3 asked node 2 for its vote, and both got it. The fourth message \
          grants the second vote, so your witness should report that message. It reports: {words}."
+    );
+    check_sequences(&votes(2));
+
+    let mut witness = Witness::default();
+    let results = [23, 34].map(|to| witness.hears(&answers(45, 12, to, true)));
+    let error: String = results
+        .into_iter()
+        .filter_map(std::result::Result::err)
+        .collect();
+    assert!(
+        ["12", "23", "34", "45"].iter().all(|it| error.contains(it)),
+        "In term 45, node 12 voted for node 23 and for node 34. The error must name the voter, the \
+         term and both candidates, but yours is {error:?}."
     );
 }
 
@@ -92,6 +171,7 @@ fn a_repeated_vote_is_counted_once() {
          reports: {words}. The network may deliver a request twice, and the voter responds to \
          both. This is one vote, sent twice: only the candidate counts."
     );
+    check_sequences(&[3, 3, 3, 4].map(|to| answers(2, 1, to, true)));
 }
 
 #[test]
@@ -105,6 +185,17 @@ fn a_new_term_is_a_new_vote() {
         number == 0,
         "Node 2 voted for node 1 in term 2, for node 3 in term 3, and for node 1 in term 4. Your \
          witness reports: {words}. A node has one vote in each term."
+    );
+    // A node that loses its hard state in a restart returns to an earlier term.
+    check_sequences(&[votes(2), votes(3)].concat());
+
+    let mut messages: Vec<_> = (1..=300).map(|term| answers(term, 1, 3, true)).collect();
+    messages.push(answers(2, 1, 4, true));
+    let Complaint { number, words } = complaint(&messages);
+    assert!(
+        number == messages.len(),
+        "Node 1 voted for node 3 in each of the terms 1 to 300. Then it lost its disk, and voted \
+         for node 4 in term 2. Your witness should report that message, but reports: {words}."
     );
 }
 
@@ -123,6 +214,21 @@ fn refusals_and_pre_votes_are_not_votes() {
          and voted for node 3. Your witness reports: {words}. A pre-vote promises nothing, so a \
          node may grant any number of them. A refusal is not a vote."
     );
+    let request = MessageBody::RequestPreVote {
+        last_index: 3,
+        last_term: 1,
+        committed: EntryId::default(),
+    };
+    let grant = MessageBody::RequestPreVoteResponse(VoteOutcome::Granted);
+    check_sequences(&[
+        answers(2, 1, 3, true),
+        answers(2, 1, 4, true),
+        answers(2, 1, 4, false),
+        message(2, 1, 4, request.clone()),
+        message(3, 1, 4, request),
+        message(2, 1, 4, grant),
+        message(2, 1, 4, MessageBody::HeartbeatResponse { read: None }),
+    ]);
 }
 
 #[test]
@@ -135,6 +241,8 @@ fn a_candidate_has_voted_for_itself() {
          second vote, but your witness reports: {words}. A candidate votes for itself. It sends no \
          message about that, but it asks the others for their votes."
     );
+    let requests = vec![asks(2, 1, 3), asks(2, 1, 4), asks(2, 2, 3)];
+    check_sequences(&[votes(2), requests].concat());
 }
 
 thread_local! {
@@ -152,7 +260,10 @@ impl Post for Listening<'_> {
     fn send(&mut self, message: Message) -> std::result::Result<(), Undelivered> {
         WITNESS.with_borrow_mut(|(witness, complaint)| {
             if complaint.is_none() {
-                *complaint = witness.hears(&message).err();
+                let Message { from, to, term, .. } = message;
+                *complaint = witness.hears(&message).is_err().then(|| {
+                    format!("a violation at a message from node {from} to node {to} in term {term}")
+                });
             }
         });
         self.0.send(message)
