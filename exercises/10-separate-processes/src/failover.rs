@@ -14,7 +14,7 @@ use ch10_separate_processes::small::protocol::Request;
 /// Sends a request to the cluster that `nodes` belong to, and returns its outcome.
 ///
 /// The list need not contain the leader. If `retry_for` passes without a result, the outcome is
-/// `Failed`. The request must never take effect twice.
+/// `Failed`, unless the request may have taken effect. It must never take effect twice.
 #[allow(clippy::unused_async)] // Your answer will await something.
 pub async fn ask_any(nodes: &[SocketAddr], request: Request, retry_for: Duration) -> Outcome {
     todo!("ask_any: after which responses may you ask another node?")

@@ -1,5 +1,6 @@
 //! Tests nodes that try to reach a peer, with a virtual clock.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use ex10_separate_processes::backoff::Backoff;
@@ -52,24 +53,48 @@ impl Caller {
 
 const SEEDS: std::ops::Range<u64> = 0..20;
 
+/// How often the most frequent value occurs.
+fn peak<T: Ord>(values: impl Iterator<Item = T>) -> u64 {
+    let mut counts = BTreeMap::new();
+    for value in values {
+        *counts.entry(value).or_default() += 1;
+    }
+    counts.into_values().max().unwrap_or(0)
+}
+
+/// The attempts in the busiest of the first ten minutes, if each connection lasts for `lasts`.
+fn attempts_per_minute(seed: u64, lasts: Duration) -> u64 {
+    let attempts = Caller::new(seed).attempts(10 * MINUTE, lasts);
+    peak(attempts.iter().map(|time| time.as_secs() / 60))
+}
+
+/// How long after the end of an outage the node reconnects.
+fn delay_after(outage: Duration, seed: u64) -> Duration {
+    let attempts = Caller::new(seed).attempts(outage, Duration::ZERO);
+    attempts[attempts.len() - 1].saturating_sub(outage)
+}
+
 #[test]
 fn a_short_interruption_ends_quickly() {
-    for seed in SEEDS {
-        let gone = Duration::from_millis(20);
-        let attempts = Caller::new(seed).attempts(gone, Duration::ZERO);
-        let found = attempts[attempts.len() - 1];
-        assert!(
-            found <= Duration::from_millis(100),
-            "The peer was gone for {gone:?}, but your node found it only after {found:.1?}. Most \
-             interruptions are short, so the first pauses should be short, too."
-        );
+    for (gone, seeds) in [
+        (Duration::from_millis(20), SEEDS),
+        (Duration::from_micros(1), 0..500),
+    ] {
+        for seed in seeds {
+            let delay = delay_after(gone, seed);
+            assert!(
+                delay <= Duration::from_millis(100),
+                "The peer was gone for {gone:?}, but your node found it only {delay:.1?} later. \
+                 Most interruptions are short, so the first pauses should be short, too."
+            );
+        }
     }
 }
 
 #[test]
 fn a_lost_peer_is_not_called_constantly() {
     for seed in SEEDS {
-        let attempts = Caller::new(seed).attempts(MINUTE, Duration::ZERO).len();
+        let attempts = attempts_per_minute(seed, Duration::ZERO);
         assert!(
             attempts <= 150,
             "The peer is gone, and your node has tried {attempts} times in a minute. The longer \
@@ -82,29 +107,26 @@ fn a_lost_peer_is_not_called_constantly() {
 #[test]
 fn a_peer_that_comes_back_is_found_within_a_second() {
     for seed in SEEDS {
-        let attempts = Caller::new(seed).attempts(HOUR, Duration::ZERO);
-        let found = attempts[attempts.len() - 1].saturating_sub(HOUR);
-        assert!(
-            found <= Duration::from_secs(1),
-            "The peer came back after an hour, but your node tried again only {found:.1?} later. \
-             Pauses that grow need an upper limit."
-        );
+        let attempts = Caller::new(seed).attempts(HOUR + MINUTE, Duration::ZERO);
+        let mut previous = Duration::ZERO;
+        for attempt in attempts {
+            let pause = attempt.saturating_sub(previous);
+            assert!(
+                attempt < HOUR || pause <= Duration::from_secs(1),
+                "The peer came back after about an hour, just after an attempt. Your node tried \
+                 again only {pause:.3?} later. Pauses that grow need an upper limit, which \
+                 includes their random part."
+            );
+            previous = attempt;
+        }
     }
 }
 
 #[test]
 fn nodes_reconnect_at_different_moments() {
     const NODES: u64 = 500;
-    // The peer is back after half a minute. Count the attempts in the following second.
     let back = MINUTE / 2;
-    let mut calls = vec![0_u32; 100];
-    for seed in 0..NODES {
-        let attempts = Caller::new(seed).attempts(back, Duration::ZERO);
-        let after = attempts[attempts.len() - 1].saturating_sub(back);
-        let slot = usize::try_from(after.as_millis() / 10).expect("the slot fits in a usize");
-        calls[slot.min(99)] += 1;
-    }
-    let most = calls.iter().max().copied().unwrap_or_default();
+    let most = peak((0..NODES).map(|seed| delay_after(back, seed).as_millis() / 10));
     assert!(
         most <= 50,
         "{NODES} nodes lost the same peer at the same moment. When it came back after {back:?}, \
@@ -112,13 +134,23 @@ fn nodes_reconnect_at_different_moments() {
          handle only a few and must reject the others, which will all retry at the same moment \
          again. So make a large part of every pause random."
     );
+    // Short pauses leave little room to spread out, so only exact lockstep counts here.
+    for back in [20, 200, 2000].map(Duration::from_millis) {
+        let most = peak((0..NODES).map(|seed| delay_after(back, seed)));
+        assert!(
+            most <= NODES * 3 / 4,
+            "{NODES} nodes lost the same peer at the same moment. When it came back after \
+             {back:?}, {most} of them tried to connect at exactly the same moment. The first \
+             pauses need a random part, too."
+        );
+    }
 }
 
 #[test]
 fn a_peer_that_hangs_up_is_not_called_constantly() {
-    for seed in SEEDS {
-        let lasts = Duration::from_millis(1);
-        let attempts = Caller::new(seed).attempts(MINUTE, lasts).len();
+    let lifetimes = [1, 20, 120, 300].map(Duration::from_millis);
+    for (seed, lasts) in SEEDS.flat_map(|seed| lifetimes.map(|lasts| (seed, lasts))) {
+        let attempts = attempts_per_minute(seed, lasts);
         assert!(
             attempts <= 150,
             "The peer accepts every connection and closes it after {lasts:?}. Perhaps its disk is \
@@ -130,6 +162,12 @@ fn a_peer_that_hangs_up_is_not_called_constantly() {
 
 #[test]
 fn after_a_good_connection_the_pauses_are_short_again() {
+    let second_pauses = SEEDS.map(|seed| {
+        let mut caller = Caller::new(seed);
+        caller.pause(HOUR);
+        caller.pause(Duration::ZERO)
+    });
+    let usual = second_pauses.max().unwrap_or_default();
     for seed in SEEDS {
         let mut caller = Caller::new(seed);
         caller.attempts(HOUR, Duration::ZERO);
@@ -139,6 +177,14 @@ fn after_a_good_connection_the_pauses_are_short_again() {
             "The peer was gone for an hour, and then the connection was good for an hour. Now it \
              is lost again, and your node waits {pause:.1?} before its first attempt. An old \
              interruption says nothing about the new one."
+        );
+
+        let second = caller.pause(Duration::ZERO);
+        assert!(
+            second <= Duration::from_millis(100).max(usual.saturating_mul(2)),
+            "The peer was gone for an hour, and then the connection was good for an hour. In the \
+             next outage, your first pause is short, but the second is {second:.1?}. Without the \
+             old outage, it is at most {usual:.1?}."
         );
     }
 }

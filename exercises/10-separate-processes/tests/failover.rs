@@ -1,35 +1,114 @@
-//! Runs the student's client against nodes that always give the same response.
+//! Runs the student's client against nodes whose responses follow a script.
 
 use std::net::SocketAddr;
-use std::time::Duration;
+use std::sync::{Arc, Mutex};
+use std::time::{Duration, Instant};
 
 use ch10_separate_processes::small::client::Outcome;
 use ch10_separate_processes::small::protocol::{Frame, Request, Response};
 use ch10_separate_processes::small::wire;
 use ex10_separate_processes::failover::ask_any;
 use tokio::net::{TcpListener, TcpSocket};
+use tokio::time::sleep;
 
-const RETRY_FOR: Duration = Duration::from_secs(2);
+const RETRY_FOR: Duration = Duration::from_secs(3);
+const RESULT: &str = "the sum is 5";
 
-/// Starts a node that reads each request, and then sends `response` or closes the connection.
-async fn node(response: Option<Response>) -> SocketAddr {
-    let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port");
-    let address = listener.local_addr().expect("an address");
-    tokio::spawn(async move {
-        while let Ok((mut stream, _)) = listener.accept().await {
-            if let (Ok(Frame::Client(Request::Add(5))), Some(response)) =
-                (wire::read_frame(&mut stream).await, &response)
-            {
-                // This fails if the client has stopped waiting.
-                let _ = wire::write_frame(&mut stream, response).await;
-            }
-        }
-    });
-    address
+/// Chooses a response from the node's address and the arrival times of all requests so far.
+/// `None` closes the connection.
+type Respond = dyn Fn(SocketAddr, &[Instant]) -> Option<Response> + Send + Sync;
+
+/// The behaviour of some nodes. They share it, so the client may ask them in any order.
+#[derive(Clone)]
+struct Script {
+    respond: Arc<Respond>,
+    latency: Duration,
+    arrivals: Arc<Mutex<Vec<Instant>>>,
 }
 
-async fn leader() -> SocketAddr {
-    node(Some(Response::Done("the sum is 5".into()))).await
+impl Script {
+    fn new(
+        respond: impl Fn(SocketAddr, &[Instant]) -> Option<Response> + Send + Sync + 'static,
+    ) -> Self {
+        Script {
+            respond: Arc::new(respond),
+            latency: Duration::ZERO,
+            arrivals: Arc::default(),
+        }
+    }
+
+    /// Gives these responses in order, and then repeats the last.
+    fn of<const COUNT: usize>(responses: [Option<Response>; COUNT]) -> Self {
+        Script::new(move |_, arrivals| responses[arrivals.len().min(COUNT) - 1].clone())
+    }
+
+    fn requests(&self) -> usize {
+        self.arrivals.lock().unwrap().len()
+    }
+
+    /// Starts a node that follows the script.
+    async fn node(&self) -> SocketAddr {
+        let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port");
+        let address = listener.local_addr().expect("an address");
+        let script = self.clone();
+        tokio::spawn(async move {
+            while let Ok((mut stream, _)) = listener.accept().await {
+                let Ok(Frame::Client(Request::Add(5))) = wire::read_frame(&mut stream).await else {
+                    continue;
+                };
+                let response = {
+                    let mut arrivals = script.arrivals.lock().unwrap();
+                    arrivals.push(Instant::now());
+                    (script.respond)(address, &arrivals)
+                };
+                let Some(response) = response else { continue };
+                tokio::spawn(async move {
+                    if !script.latency.is_zero() {
+                        sleep(script.latency).await;
+                    }
+                    // This fails if the client has stopped waiting.
+                    let _ = wire::write_frame(&mut stream, &response).await;
+                });
+            }
+        });
+        address
+    }
+
+    /// Starts two nodes that follow the script, or two followers that redirect to such nodes.
+    async fn two_nodes(&self, route: Route) -> [SocketAddr; 2] {
+        let nodes = [self.node().await, self.node().await];
+        match route {
+            Route::Direct => nodes,
+            Route::Redirected => [follower_of(nodes[0]).await, follower_of(nodes[1]).await],
+        }
+    }
+}
+
+#[derive(Clone, Copy)]
+enum Route {
+    Direct,
+    Redirected,
+}
+
+const ROUTES: [(Route, &str); 2] = [
+    (Route::Direct, "A node in the list"),
+    (Route::Redirected, "After a redirect, the leader"),
+];
+
+fn done() -> Response {
+    Response::Done(RESULT.into())
+}
+
+fn retry() -> Response {
+    Response::Retry("no leader".into())
+}
+
+async fn node(response: Response) -> SocketAddr {
+    Script::of([Some(response)]).node().await
+}
+
+async fn follower_of(leader: SocketAddr) -> SocketAddr {
+    node(Response::Redirect(leader)).await
 }
 
 /// Reserves a port at which nobody listens.
@@ -40,59 +119,201 @@ fn dead_node() -> (TcpSocket, SocketAddr) {
     (socket, address)
 }
 
+/// Leaves out the reason for a failure, which may contain a port that differs in every run.
+fn describe(outcome: &Outcome) -> String {
+    match outcome {
+        Outcome::Failed(_) => "Failed".to_owned(),
+        other => format!("{other:?}"),
+    }
+}
+
+/// A failure message, if a check fails.
+type Verdict = Result<(), String>;
+
+/// Reports the first failure. The checks run at the same time, so that a client with long pauses
+/// stays within the time limit, but the message must not depend on which ends first.
+fn assert_all<const COUNT: usize>(verdicts: [Verdict; COUNT]) {
+    if let Some(why) = verdicts.into_iter().find_map(Result::err) {
+        panic!("{why}");
+    }
+}
+
+async fn finds_the_leader(nodes: Vec<SocketAddr>, case: &str) -> Verdict {
+    match ask_any(&nodes, Request::Add(5), RETRY_FOR).await {
+        Outcome::Done(result) if result == RESULT => Ok(()),
+        other => Err(format!(
+            "{case} Your outcome is {}, but should be the leader's result.",
+            describe(&other)
+        )),
+    }
+}
+
+/// Asks a node that gives only `response`, until it has had more than `allowed` requests after the
+/// deadline. Counting requests, unlike measuring time, gives the same verdict on a busy machine.
+async fn meets_the_deadline(
+    response: fn(SocketAddr) -> Response,
+    retry_for: Duration,
+    allowed: usize,
+    case: &str,
+) -> Verdict {
+    // A client may cancel a request at the deadline, and then rightly reports `Unknown`. With
+    // another deadline, it is probably between two requests.
+    for extra in [0, 13, 29, 47, 71].map(Duration::from_millis) {
+        let script = Script::new(move |address, arrivals| {
+            let deadline = arrivals[0] + retry_for + extra;
+            let late = arrivals
+                .iter()
+                .rev()
+                .take_while(|it| **it > deadline)
+                .count();
+            Some(if late > allowed {
+                done()
+            } else {
+                response(address)
+            })
+        });
+        let (nodes, start) = ([script.node().await], Instant::now());
+        // A client may stop early if its next pause would end after the deadline.
+        let earliest = (retry_for * 2 / 3).saturating_sub(Duration::from_millis(200));
+        let fault = match ask_any(&nodes, Request::Add(5), retry_for + extra).await {
+            Outcome::Unknown => continue,
+            Outcome::Done(_) => "does not return Failed when that time has passed",
+            Outcome::Failed(_) if start.elapsed() < earliest => "gives up long before that",
+            Outcome::Failed(_) => return Ok(()),
+        };
+        return Err(format!(
+            "{case} `retry_for` is {retry_for:?}, but your client {fault}."
+        ));
+    }
+    Err(format!(
+        "{case} So the request certainly had no effect, but your outcome is Unknown."
+    ))
+}
+
 #[tokio::test]
 async fn a_node_that_is_down_is_skipped() {
-    let (_port, dead) = dead_node();
-    let follower = node(Some(Response::Redirect(leader().await))).await;
-    let outcome = ask_any(&[dead, follower], Request::Add(5), RETRY_FOR).await;
-    assert!(
-        outcome == Outcome::Done("the sum is 5".into()),
-        "The first node is down, and the second one names a healthy leader. Your outcome is \
-         {outcome:?}, but should be the leader's result."
+    let ((_port, dead), (_other_port, also_dead)) = (dead_node(), dead_node());
+    let leader = node(done()).await;
+    let verdicts = tokio::join!(
+        finds_the_leader(
+            vec![dead, follower_of(leader).await],
+            "The first node is down, and the second one names a healthy leader."
+        ),
+        finds_the_leader(
+            vec![leader, dead],
+            "The first node is the leader, and the second one is down."
+        ),
+        finds_the_leader(
+            vec![node(retry()).await, dead, also_dead, leader],
+            "The first node knows no leader, the next two are down, and the last is the leader."
+        ),
     );
+    assert_all(verdicts.into());
 }
 
 #[tokio::test]
 async fn a_redirect_to_a_dead_leader_is_given_up() {
     let (_port, dead) = dead_node();
-    let stale = node(Some(Response::Redirect(dead))).await;
-    let outcome = ask_any(&[stale, leader().await], Request::Add(5), RETRY_FOR).await;
-    assert!(
-        matches!(outcome, Outcome::Done(_)),
-        "The first node has not noticed that its leader is dead, and the second node is the new \
-         leader. Your outcome is {outcome:?}. Did you get as far as the second node?"
+    let (stale, leader) = (follower_of(dead).await, node(done()).await);
+    let verdicts = tokio::join!(
+        finds_the_leader(
+            vec![stale, leader],
+            "The first node has not noticed that its leader is dead, and the second node is the \
+             new leader."
+        ),
+        finds_the_leader(
+            vec![stale, follower_of(leader).await],
+            "The first node names a dead leader, and the second one names the new leader."
+        ),
     );
+    assert_all(verdicts.into());
 }
 
 #[tokio::test]
 async fn a_request_without_an_answer_is_not_repeated() {
-    let nodes = [node(None).await, leader().await];
-    let outcome = ask_any(&nodes, Request::Add(5), RETRY_FOR).await;
-    assert!(
-        outcome == Outcome::Unknown,
-        "The first node read the request, and closed the connection. Your outcome is {outcome:?}, \
-         but that node may have committed the number before it died."
+    for (route, who) in ROUTES {
+        let script = Script::of([None, Some(done())]);
+        let outcome = ask_any(&script.two_nodes(route).await, Request::Add(5), RETRY_FOR).await;
+        let count = script.requests();
+        assert!(count > 0, "{who} should get the request, but never does.");
+        assert!(
+            outcome == Outcome::Unknown && count == 1,
+            "{who} read the request, and closed the connection. You repeat the request {} times, \
+             and your outcome is {}. But that node may have committed the number before it died.",
+            count - 1,
+            describe(&outcome)
+        );
+    }
+
+    // The leader is slower than `retry_for`, or than a timeout that a client may have added.
+    let ask_slow_leader = async |retry_for| {
+        let latency = Duration::from_millis(1100);
+        let script = Script {
+            latency,
+            ..Script::of([Some(done())])
+        };
+        let nodes = script.two_nodes(Route::Direct).await;
+        let outcome = ask_any(&nodes, Request::Add(5), retry_for).await;
+        let fault = match (script.requests(), outcome) {
+            (2.., _) => "You send the request again, so the number is added twice.",
+            (1, Outcome::Failed(_)) => {
+                "Your outcome is Failed, which promises that the request had no effect. Wait for \
+                 the answer, or return Unknown."
+            }
+            _ => return Ok(()),
+        };
+        Err(format!(
+            "A node adds the number, but takes {latency:?} to answer. `retry_for` is \
+             {retry_for:?}. {fault}"
+        ))
+    };
+    let verdicts = tokio::join!(
+        ask_slow_leader(RETRY_FOR),
+        ask_slow_leader(Duration::from_millis(400))
     );
+    assert_all(verdicts.into());
 }
 
 #[tokio::test]
 async fn a_refusal_and_the_deadline_end_the_request() {
-    let nodes = [
-        node(Some(Response::Refused("no".into()))).await,
-        leader().await,
-    ];
-    let outcome = ask_any(&nodes, Request::Add(5), RETRY_FOR).await;
-    assert!(
-        outcome == Outcome::Failed("no".into()),
-        "The first node refuses the request, which is final. Your outcome is {outcome:?}."
-    );
-    let waiting = node(Some(Response::Retry("no leader".into()))).await;
-    for nodes in [&[waiting][..], &[]] {
-        let outcome = ask_any(nodes, Request::Add(5), Duration::from_millis(200)).await;
+    for (route, who) in ROUTES {
+        let script = Script::of([Some(Response::Refused("too large".into())), Some(done())]);
+        let outcome = ask_any(&script.two_nodes(route).await, Request::Add(5), RETRY_FOR).await;
         assert!(
-            matches!(outcome, Outcome::Failed(_)),
-            "No node in {nodes:?} accepts the request, so it certainly had no effect. Your outcome \
-             is {outcome:?}."
+            matches!(&outcome, Outcome::Failed(why) if why.contains("too large")),
+            "{who} refuses the request, which is final. Your outcome is {}. It should be Failed, \
+             with that node's reason.",
+            describe(&outcome)
         );
     }
+
+    let electing = Script::of([retry(), retry(), done()].map(Some));
+    let busy = Script::of([retry(), done()].map(Some));
+    let [short, long] = [30, 730].map(Duration::from_millis);
+    let verdicts = tokio::join!(
+        finds_the_leader(
+            vec![electing.node().await],
+            "The only node answers Retry twice, and is the leader long before the time is up."
+        ),
+        finds_the_leader(
+            vec![follower_of(busy.node().await).await],
+            "The only node in the list names the leader, which answers Retry once."
+        ),
+        meets_the_deadline(|_| retry(), short, 3, "Every response is Retry."),
+        meets_the_deadline(|_| retry(), long, 3, "Every response is Retry."),
+        // A client may follow a few redirects before it looks at the clock again.
+        meets_the_deadline(
+            Response::Redirect,
+            short,
+            20,
+            "Every response is a redirect."
+        ),
+    );
+    assert_all(verdicts.into());
+
+    let outcome = ask_any(&[], Request::Add(5), short).await;
+    assert!(
+        matches!(outcome, Outcome::Failed(_)),
+        "The list is empty, so the request certainly had no effect. Your outcome is {outcome:?}."
+    );
 }

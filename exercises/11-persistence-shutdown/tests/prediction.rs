@@ -86,6 +86,8 @@ fn compare(
     let node = node();
     happens(&node);
     let (found, said) = start(node.folder.path());
+    // The folder has a random name, and the grader compares messages.
+    let said = said.replace(&*node.folder.path().to_string_lossy(), "data");
     // The student defines the type, so its `==` proves nothing. The variants are imported by name,
     // which fails if the student replaces them with constants.
     assert!(

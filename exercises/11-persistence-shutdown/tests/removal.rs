@@ -1,21 +1,21 @@
-//! Gives the student's function the status of a real leader, some of whose followers are down.
+//! Gives the student's function the status of a real leader, with every combination of flags.
 
 use ch11_persistence_shutdown::small::membership::{self, Decision};
 use ch11_persistence_shutdown::small::protocol::{Member, Response};
 use ch11_persistence_shutdown::small::state::State;
 use ch11_persistence_shutdown::small::{Result, wire};
 use ex11_persistence_shutdown::removal::remove_safely;
-use raft_kernel::{Config, MemoryStorage, NodeId, RawNode, Role, Status};
+use raft_kernel::{Config, MemoryStorage, NodeId, RawNode, Role};
 
-/// The running nodes of a cluster. Node 1 is the leader.
+/// The nodes of a cluster, and their state.
 struct Cluster {
     nodes: Vec<RawNode<MemoryStorage>>,
     state: State,
 }
 
 impl Cluster {
-    /// Creates a cluster of the nodes `1..=size`, in which only the nodes `1..=alive` still run.
-    fn new(size: NodeId, alive: NodeId) -> Result<Self> {
+    /// Creates a cluster of the nodes `1..=size`, with this leader.
+    fn new(size: NodeId, leader: NodeId) -> Result<Self> {
         let member = |id| Member {
             id,
             address: ([127, 0, 0, 1], 4000).into(),
@@ -31,15 +31,12 @@ impl Cluster {
             cluster.nodes.push(node);
             cluster.state.admitted.insert(id, member(id));
         }
+        // The state also remembers members that have left.
+        cluster.state.admitted.insert(size + 1, member(size + 1));
         cluster.settle()?;
-        cluster.nodes[0].campaign()?;
+        cluster.node(leader).campaign()?;
         cluster.settle()?;
-        cluster.nodes.retain(|node| node.id() <= alive);
-        for _ in 0..25 {
-            cluster.nodes[0].tick()?;
-            cluster.settle()?;
-        }
-        assert_eq!(cluster.nodes[0].role(), Role::Leader);
+        assert_eq!(cluster.node(leader).role(), Role::Leader);
         Ok(cluster)
     }
 
@@ -58,76 +55,129 @@ impl Cluster {
         Ok(())
     }
 
-    fn status(&self) -> Status {
-        self.nodes[0].status()
+    fn node(&mut self, id: NodeId) -> &mut RawNode<MemoryStorage> {
+        let node = self.nodes.iter_mut().find(|node| node.id() == id);
+        node.expect("the node is a member")
     }
 }
 
-/// Calls `check` for each request in each cluster that has a leader. Its arguments are a
-/// description, whether the request must be held back, the original decision and the student's.
-fn for_each_request(check: impl Fn(&str, bool, Decision, Decision)) -> Result<()> {
-    for size in 1..=5 {
-        for alive in size / 2 + 1..=size {
-            let cluster = Cluster::new(size, alive)?;
-            let (state, status) = (&cluster.state, &cluster.status());
-            for id in 1..=size + 1 {
-                let original = membership::remove(id, state, status)?;
-                let remaining_alive = alive - u64::from(id <= alive);
-                let is_unsafe =
-                    !matches!(original, Decision::Answer(_)) && remaining_alive <= (size - 1) / 2;
-                let case = format!(
-                    "The voters are 1 to {size}, nodes 1 to {alive} are alive, and the leader, \
-                     node 1, is asked to remove node {id}."
+/// A request to a leader, and the student's decision.
+struct Case {
+    words: String,
+    is_unsafe: bool,
+    original: Decision,
+    decision: Decision,
+}
+
+/// Leaves out the student's wording, so that the same mistake always gets the same message.
+fn describe(decision: &Decision) -> String {
+    match decision {
+        Decision::Answer(Response::Retry(_)) => "answer Retry".to_owned(),
+        Decision::Answer(Response::Refused(_)) => "answer Refused".to_owned(),
+        Decision::Answer(other) => format!("answer {other:?}"),
+        Decision::Propose(_) => "propose a change".to_owned(),
+        Decision::Transfer(id) => format!("transfer the leadership to node {id}"),
+    }
+}
+
+/// Tries each request with each set of flags, in clusters of up to six voters, smallest first.
+fn cases() -> Result<Vec<Case>> {
+    let mut cases = Vec::new();
+    for (size, leader) in (1..=6).flat_map(|size| [(size, 1), (size, size)]) {
+        let mut cluster = Cluster::new(size, leader)?;
+        let mut status = cluster.node(leader).status();
+        for flags in (0..1 << size).rev() {
+            let alive: Vec<_> = (1..=size)
+                .filter(|id| (flags >> (id - 1)) & 1 == 1)
+                .collect();
+            if !alive.contains(&leader) {
+                continue;
+            }
+            for (id, peer) in &mut status.progress {
+                peer.recently_active = alive.contains(id);
+            }
+            for id in 1..=size + 2 {
+                let original = membership::remove(id, &cluster.state, &status)?;
+                let remaining_alive = alive.iter().filter(|voter| **voter != id).count() as u64;
+                let words = format!(
+                    "The voters are 1 to {size}, and node {} has left. The nodes {alive:?} are \
+                     known to be alive. The leader, node {leader}, is asked to remove node {id}.",
+                    size + 1
                 );
-                check(
-                    &case,
-                    is_unsafe,
+                cases.push(Case {
+                    words,
+                    is_unsafe: !matches!(original, Decision::Answer(_))
+                        && remaining_alive <= (size - 1) / 2,
                     original,
-                    remove_safely(id, state, status)?,
-                );
+                    decision: remove_safely(id, &cluster.state, &status)?,
+                });
             }
         }
+    }
+    // Otherwise, always or never overruling would satisfy two of the three claims.
+    assert!(
+        cases
+            .iter()
+            .any(|case| matches!(case.decision, Decision::Propose(_))),
+        "You never propose a removal, even if all voters are alive."
+    );
+    assert!(
+        cases.iter().any(|case| case.decision != case.original),
+        "You never overrule `membership::remove`, even if only the leader is alive."
+    );
+    Ok(cases)
+}
+
+#[test]
+fn a_removal_that_loses_the_majority_is_held_back() -> Result<()> {
+    for case in cases()?.iter().filter(|case| case.is_unsafe) {
+        assert!(
+            matches!(
+                case.decision,
+                Decision::Answer(Response::Retry(_) | Response::Refused(_))
+            ),
+            "{} You {}, but the live voters that remain would not be a majority.",
+            case.words,
+            describe(&case.decision)
+        );
     }
     Ok(())
 }
 
 #[test]
-fn a_removal_that_loses_the_majority_is_held_back() -> Result<()> {
-    for_each_request(|case, is_unsafe, _, decision| {
-        let is_held_back = matches!(
-            decision,
-            Decision::Answer(Response::Retry(_) | Response::Refused(_))
-        );
-        assert!(
-            !is_unsafe || is_held_back,
-            "{case} You decide {decision:?}, but the live voters that remain would not be a \
-             majority."
-        );
-    })
-}
-
-#[test]
 fn every_other_decision_stays_the_same() -> Result<()> {
-    for_each_request(|case, is_unsafe, original, decision| {
+    for case in cases()?.iter().filter(|case| !case.is_unsafe) {
+        let (expected, mut found) = (describe(&case.original), describe(&case.decision));
+        if found == expected {
+            found = format!("decide {:?} instead of {:?}", case.decision, case.original);
+        }
         assert!(
-            is_unsafe || decision == original,
-            "{case} There is no reason to overrule {original:?}, but you decide {decision:?}."
+            case.decision == case.original,
+            "{} There is no reason to overrule the decision to {expected}, but you {found}.",
+            case.words
         );
-    })
+    }
+
+    let mut cluster = Cluster::new(3, 1)?;
+    let status = cluster.node(2).status();
+    let decision = remove_safely(3, &cluster.state, &status)?;
+    assert!(
+        matches!(decision, Decision::Answer(Response::Retry(_))),
+        "A follower is asked to remove node 3. `membership::remove` answers Retry, but you {}.",
+        describe(&decision)
+    );
+    Ok(())
 }
 
 #[test]
 fn a_healthy_cluster_never_refuses_for_good() -> Result<()> {
-    let mut cluster = Cluster::new(3, 3)?;
-    for _ in 0..20 {
-        cluster.nodes[0].tick()?;
-        let decision = remove_safely(3, &cluster.state, &cluster.status())?;
+    for case in cases()?.iter().filter(|case| case.is_unsafe) {
         assert!(
-            !matches!(decision, Decision::Answer(Response::Refused(_))),
-            "All three nodes are alive, but the leader has just cleared its flags. You decide \
-             {decision:?}, so the client gives up."
+            !matches!(case.decision, Decision::Answer(Response::Refused(_))),
+            "{} You answer Refused, so the client gives up. But perhaps the leader has just \
+             cleared its flags, and the other nodes are about to answer.",
+            case.words
         );
-        cluster.settle()?;
     }
     Ok(())
 }

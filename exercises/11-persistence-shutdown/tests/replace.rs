@@ -22,6 +22,13 @@ fn steps() -> usize {
         "The disk worked, but replace() returned {replaced:?}.\n{}",
         story(&disk)
     );
+    let found = disk.after_a_kill();
+    assert!(
+        found.get(FILE).is_some_and(|bytes| bytes == NEW),
+        "replace() returned after {steps} steps.\n{}{FILE} should have the new content, but {}.",
+        story(&disk),
+        contents(&found)
+    );
     assert!(
         steps <= ENOUGH,
         "This took {steps} steps. Five or six are enough."
@@ -102,10 +109,21 @@ fn the_new_file_is_durable_when_replace_returns() {
             found.get(FILE).is_some_and(|bytes| bytes == NEW),
             "replace() returned after these steps:\n{}The node sends its promises to other nodes. \
              Then the power fails. The next start looks for {FILE}, and it is possible that {}. \
-             The name of a file is not stored in the file. It is stored in the directory, which \
-             must be synced separately.",
+             Both the content and the name must be durable. The name of a file is not stored in \
+             the file. It is stored in the directory, which is synced separately.",
             story(&disk),
             contents(&found)
+        );
+    }
+    for length in [0, 1, OLD.len(), 5000] {
+        let bytes: Vec<u8> = (0..=u8::MAX).rev().cycle().take(length).collect();
+        let replaced = replace(&mut disk, &bytes);
+        let states = disk.after_a_power_failure();
+        assert!(
+            replaced.is_ok() && states.iter().all(|found| found.get(FILE) == Some(&bytes)),
+            "A later call has a content of {length} bytes, and returns {replaced:?}. After a power \
+             failure, {FILE} may not have that content. The steps of all calls were:\n{}",
+            story(&disk)
         );
     }
 }
@@ -139,8 +157,13 @@ fn a_failed_step_is_reported_and_not_tried_again() {
     for before in 0..steps() {
         let mut disk = disk().failing_after(before);
         let replaced = replace(&mut disk, NEW);
+        // Removing a leftover file may fail because there is none, so that error can be ignored.
+        let is_cleanup = disk
+            .story()
+            .get(before)
+            .is_some_and(|step| step.starts_with("remove "));
         assert!(
-            replaced.is_err(),
+            replaced.is_err() || is_cleanup,
             "One step failed:\n{}But replace() returned Ok. After a failed sync, the operating \
              system may have dropped the data. Then a second sync finds nothing to write and \
              succeeds. You cannot repair that here, so return the error, and the node stops.",

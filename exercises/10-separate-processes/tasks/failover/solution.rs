@@ -15,7 +15,7 @@ use tokio::time::{Instant, sleep};
 /// Sends a request to the cluster that `nodes` belong to, and returns its outcome.
 ///
 /// The list need not contain the leader. If `retry_for` passes without a result, the outcome is
-/// `Failed`. The request must never take effect twice.
+/// `Failed`, unless the request may have taken effect. It must never take effect twice.
 pub async fn ask_any(nodes: &[SocketAddr], request: Request, retry_for: Duration) -> Outcome {
     let deadline = Instant::now() + retry_for;
     let mut turns = nodes.iter().copied().cycle();
