@@ -31,6 +31,16 @@ fn the_minutes_are_those_of_the_pages_and_the_tasks() {
 }
 
 #[test]
+fn a_task_counts_under_the_page_that_sets_it() {
+    let tiny = Tiny::new();
+    let task = "`cargo exercise check 01.3`";
+    tiny.replace("book/src/01-tiny.md", task, "**Minutes:** 20.");
+    tiny.write("book/src/01-two.md", &format!("**Minutes:** 1. {task}"));
+    let table = exercise_tool::timetable(&tiny.path("")).expect("a table");
+    assert!(table.contains("01-two.md) | 1 | 5 | 6 |"), "{table}");
+}
+
+#[test]
 fn a_misconception_is_listed_with_the_claim_that_it_breaks() {
     let tiny = Tiny::new();
     let root = tiny.path("");

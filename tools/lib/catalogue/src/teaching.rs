@@ -60,7 +60,8 @@ fn table_of_minutes(root: &Path) -> Result<String, Failure> {
             ))
         })?;
         let tasks = chapters.iter().flat_map(Chapter::current_tasks);
-        let tasks = tasks.filter(|task| task.page.ends_with(&name));
+        // The section that a task builds on may be on an earlier page than the task.
+        let tasks = tasks.filter(|task| text.contains(&format!("exercise check {}", task.id())));
         let work = tasks.map(|task| task.about.minutes).sum();
         let title = title.unwrap_or(&name);
         table += &row(&format!("[{title}](../{name})"), read, work);
