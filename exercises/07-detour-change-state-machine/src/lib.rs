@@ -11,3 +11,6 @@ pub mod once; // The book no longer uses this task.
 pub mod prediction; // The book no longer uses this task.
 pub mod sessions;
 pub mod story;
+
+// An answer still compiles after the last step of its task has changed its imports to `super`.
+use ch07_detour_change_state_machine::small::{Result, state};

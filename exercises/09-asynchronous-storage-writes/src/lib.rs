@@ -10,3 +10,6 @@ pub mod lost; // The book no longer uses this task.
 pub mod prediction;
 pub mod story;
 pub mod syncing;
+
+// An answer still compiles after the last step of its task has changed its imports to `super`.
+use ch09_asynchronous_storage_writes::small::{Result, node};

@@ -26,7 +26,7 @@ pub enum Step {
 /// The steps, in order.
 pub fn steps() -> Vec<Step> {
     vec![
-        // All nodes acknowledge 5 immediately. It is committed, but not on any disk.
+        // All nodes acknowledge 5 immediately. The leader applies it, but it is not on any disk.
         Step::Propose,
         // Three of the five nodes, a majority, lose the entry.
         Step::Crash(2),
