@@ -16,6 +16,7 @@ use crate::failure::Failure;
 use crate::process;
 use crate::progress::{Progress, Status};
 use crate::say;
+use crate::stubs;
 use crate::text;
 use crate::words::indented;
 
@@ -131,6 +132,12 @@ impl Workspace {
                 say_claims(&tried, LIMIT);
                 if tried.iter().all(|(_, outcome)| *outcome == Outcome::Holds) {
                     self.progress.mark_done(task, &answer)?;
+                } else if tried.iter().any(|(_, outcome)| *outcome == Outcome::Holds) {
+                    let results = tried.iter().map(|(claim, outcome)| (*claim, outcome));
+                    if stubs::do_as_well(&stubs::read(&self.root, task)?, results) {
+                        let note = format!("No points yet. {}", stubs::EXPLANATION);
+                        say!("{}\n", indented(&note, 0));
+                    }
                 }
             }
         }

@@ -66,7 +66,7 @@ pub(crate) fn try_each<'a>(claims: &'a [Claim], program: &Path) -> Result<Vec<Tr
     Ok(tried)
 }
 
-fn try_one(claim: &Claim, program: &Path) -> Result<Outcome, Failure> {
+pub(crate) fn try_one(claim: &Claim, program: &Path) -> Result<Outcome, Failure> {
     let mut command = Command::new(program);
     command
         .args(["--exact", &claim.test])

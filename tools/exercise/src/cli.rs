@@ -51,8 +51,8 @@ for teachers:
                                         needed to work without a network
 
 for authors:
-       cargo exercise verify [TASK...]  tests the tasks themselves: starters, solutions, and
-                                        typical wrong answers
+       cargo exercise verify [TASK...]  tests the tasks themselves: starters, solutions, stubs,
+                                        and typical wrong answers
 
 TASK is a chapter, such as 01, or one of its tasks by number or name: 01.2, 01.prediction.
 The stages of the course \"Write Raft yourself\" are raft.1 to raft.6, and raft is the first
@@ -91,7 +91,7 @@ options of check and watch for the course:
   --trace          prints only the run, in the format of the book's diagrams
 
 options of verify:
-  --sample SEED    runs only a sample of each kind of check; any text can be the SEED
+  --sample SEED    runs all stubs, but only a sample of the other checks; any text can be the SEED
   --since COMMIT   with --sample: also runs all checks of the tasks and stages whose files
                    differ from COMMIT; if there are many, it takes some and lists the rest
 

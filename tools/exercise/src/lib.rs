@@ -9,6 +9,7 @@
 //! | `tasks/TASK/task.toml` | title, level, hints, claims and wrong answers (see `catalogue`) |
 //! | `tasks/TASK/starter.rs` | the starter: the initial code, which `reset` restores |
 //! | `tasks/TASK/solution.rs` | the solution |
+//! | `tasks/TASK/stubs.toml` | answers that do no work, and the claims that hold for them |
 //!
 //! A wrong answer is based on a common misconception. `task.toml` describes it as an edit of the
 //! solution (see `edit`):
@@ -41,6 +42,7 @@
 //! | `offline` | makes a copy of the repository for a class without a network |
 //! | `verify` | tests the tasks themselves, as CI does |
 //! | `edit` | turns a solution into a wrong answer |
+//! | `stubs` | answers that do no work, and so earn nothing |
 //! | `sample` | chooses the checks of `verify --sample` |
 //!
 //! The rule: only the student writes the student's file. The one exception is `reset`, which asks
@@ -72,6 +74,7 @@ mod lesson;
 mod offline;
 mod progress;
 mod sample;
+mod stubs;
 mod timed;
 mod verify;
 

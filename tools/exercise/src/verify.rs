@@ -3,7 +3,9 @@
 //! Every task must meet these conditions:
 //!
 //! - The starter compiles, and the test of each claim reaches a `todo!`.
-//! - The solution passes.
+//! - The solution passes, also with the import from `super` that the starter may ask for.
+//! - Unless the task is retired, it has stubs. Each passes exactly the claims that it lists, and
+//!   fails at least one.
 //! - The edit of each wrong answer applies to the solution.
 //! - Each wrong answer compiles, fails the claim that it is meant to fail, and passes all earlier
 //!   claims. The failure message explains the misconception.
@@ -19,8 +21,8 @@
 //! the first wrong answer to each task, and so on. The answers are compiled in batches because
 //! starting cargo costs more than running a test.
 //!
-//! A sample compiles only some of the answers. The checks that compile nothing always cover all
-//! tasks.
+//! A sample compiles only some of the answers. The stubs, and the checks that compile nothing, always
+//! cover all tasks.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -37,6 +39,7 @@ use crate::failure::Failure;
 use crate::grade;
 use crate::sample::{self, Scope};
 use crate::say;
+use crate::stubs::{self, Stub};
 use crate::text;
 
 /// The minimum number of hints for a task.
@@ -52,6 +55,9 @@ type Findings = Vec<String>;
 enum Answer<'a> {
     Starter,
     Solution,
+    /// The solution, adapted to the reader's own crate.
+    Moved,
+    Stub(&'a Stub),
     Wrong(&'a Wrong),
     /// A wrong answer whose types compare equal to everything.
     Cheat(&'a Wrong),
@@ -61,7 +67,7 @@ impl Answer<'_> {
     /// Distinguishes the answer from the task's other answers of the same kind.
     fn name(&self) -> &str {
         match self {
-            Answer::Starter | Answer::Solution => "",
+            Answer::Starter | Answer::Solution | Answer::Moved | Answer::Stub(_) => "",
             Answer::Wrong(wrong) | Answer::Cheat(wrong) => &wrong.name,
         }
     }
@@ -71,6 +77,10 @@ impl Answer<'_> {
         let file = match self {
             Answer::Starter => task.starter(),
             Answer::Solution => task.solution(),
+            Answer::Moved => return format!("{} with `super`", task.solution().display()),
+            Answer::Stub(stub) => {
+                return format!("{:?} in {}", stub.bodies, stubs::file(task).display());
+            }
             Answer::Wrong(wrong) | Answer::Cheat(wrong) if wrong.replace.is_some() => {
                 let file = task.task_folder().join("task.toml");
                 return format!("\"{}\" in {}", wrong.name, file.display());
@@ -85,6 +95,13 @@ impl Answer<'_> {
         match self {
             Answer::Starter => read(task.starter()),
             Answer::Solution => read(task.solution()),
+            Answer::Moved => Ok(read(task.solution())?.replace(&program_module(task), "super")),
+            Answer::Stub(stub) => stub.fill_in(&read(task.starter())?).ok_or_else(|| {
+                Failure::Failed(format!(
+                    "{} needs one body for each todo!",
+                    self.source(task)
+                ))
+            }),
             Answer::Wrong(wrong) => match &wrong.replace {
                 Some(edit) => edit::apply(&read(task.solution())?, edit)
                     .map_err(|why| Failure::Failed(format!("{} {why}", self.source(task)))),
@@ -95,6 +112,16 @@ impl Answer<'_> {
             }
         }
     }
+}
+
+/// The code of a wrong answer.
+pub(crate) fn wrong_answer(root: &Path, task: &Task, wrong: &Wrong) -> Result<String, Failure> {
+    Answer::Wrong(wrong).text(root, task)
+}
+
+/// The path by which a task imports its chapter's program.
+fn program_module(task: &Task) -> String {
+    task.package.replacen("ex", "ch", 1).replace('-', "_") + "::small"
 }
 
 /// Answers, each with its task.
@@ -162,12 +189,31 @@ pub(crate) fn verify(
     let wrong = choose(sample::WRONG_ANSWERS, wrong);
     let cheats = choose(sample::CHEATS, cheats);
 
+    let mut moved = Answers::new();
+    for &(task, _) in &solutions.checks {
+        if Answer::Starter
+            .text(&workspace.root, task)?
+            .contains("`super`")
+        {
+            moved.push((task, Answer::Moved));
+        }
+    }
+    let stubs = tasks.iter().map(|task| stubs::read(&workspace.root, task));
+    let stubs = stubs.collect::<Result<Vec<_>, _>>()?;
+    let stubs = stub_answers(tasks, &stubs, &mut findings);
+
     let bench = Bench::open_shared(&workspace.root, tasks)?;
     let mut prove = |title: &str, answers: &[(&Task, Answer<'_>)]| {
         prove(title, workspace, &bench, answers, &mut findings)
     };
     prove("starters", &starters.checks)?;
     prove("solutions", &solutions.checks)?;
+    if !moved.is_empty() {
+        prove("solutions with `super`", &moved)?;
+    }
+    for (round, answers) in (1..).zip(rounds(&stubs)) {
+        prove(&format!("stubs, round {round}"), &answers)?;
+    }
     for (round, answers) in (1..).zip(rounds(&wrong.checks)) {
         prove(&format!("wrong answers, round {round}"), &answers)?;
     }
@@ -203,6 +249,26 @@ pub(crate) fn verify(
 
 fn all<'a>(tasks: &[&'a Task], answer: Answer<'a>) -> Answers<'a> {
     tasks.iter().map(|task| (*task, answer)).collect()
+}
+
+/// Pairs the stubs with their tasks, and reports a current task that has none.
+fn stub_answers<'a>(
+    tasks: &[&'a Task],
+    stubs: &'a [Vec<Stub>],
+    findings: &mut Findings,
+) -> Answers<'a> {
+    let mut answers = Answers::new();
+    for (&task, stubs) in tasks.iter().zip(stubs) {
+        if stubs.is_empty() && !task.about.retired {
+            findings.push(format!(
+                "{}: {} needs a stub",
+                task.id(),
+                stubs::file(task).display()
+            ));
+        }
+        answers.extend(stubs.iter().map(|stub| (task, Answer::Stub(stub))));
+    }
+    answers
 }
 
 /// Returns the wrong answers and the cheats. Reports and omits an answer whose edit does not apply
@@ -360,6 +426,8 @@ fn report_diagnostics(
         };
         let hit = answers.iter().find(|(task, _)| is_hit(task));
         let of = match hit {
+            // A stub leaves the starter's helpers unused.
+            Some((_, Answer::Stub(_))) if !diagnostic.is_error => continue,
             Some((task, answer)) => answer.source(task),
             None => "the exercises".to_owned(),
         };
@@ -368,6 +436,22 @@ fn report_diagnostics(
             diagnostic.rendered.trim_end()
         ));
     }
+}
+
+/// Tests every claim, as grading does, and returns what is wrong with the stub.
+fn check_stub(task: &Task, stub: &Stub, program: &Path) -> Result<Option<String>, Failure> {
+    let mut passes = Vec::new();
+    for claim in &task.about.claims {
+        if claims::try_one(claim, program)? == Outcome::Holds {
+            passes.push(&claim.test);
+        }
+    }
+    if passes.len() == task.about.claims.len() {
+        return Ok(Some("it passes every claim".to_owned()));
+    }
+    let is_listed =
+        passes.len() == stub.passes.len() && passes.iter().all(|it| stub.passes.contains(it));
+    Ok((!is_listed).then(|| format!("it should say: passes = {passes:?}")))
 }
 
 fn prove_one(
@@ -397,6 +481,10 @@ fn prove_one(
             ));
         }
     }
+    if let Answer::Stub(stub) = answer {
+        check_stub(task, stub, program)?.into_iter().for_each(find);
+        return Ok(());
+    }
     let mut relevant = &task.about.claims[..];
     if let Answer::Wrong(wrong) | Answer::Cheat(wrong) = answer
         && let Some(last) = relevant.iter().position(|claim| claim.test == wrong.fails)
@@ -424,7 +512,7 @@ fn prove_one(
                     ));
                 }
             }
-            Answer::Solution => {
+            Answer::Solution | Answer::Moved => {
                 if outcome != Outcome::Holds {
                     find(format!(
                         "{test} should hold, but the outcome is {outcome:?}"
@@ -439,7 +527,7 @@ fn prove_one(
                     ));
                 }
             }
-            Answer::Wrong(_) | Answer::Cheat(_) => {}
+            Answer::Wrong(_) | Answer::Cheat(_) | Answer::Stub(_) => {}
         }
     }
     Ok(())

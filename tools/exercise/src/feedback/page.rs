@@ -9,6 +9,7 @@ use super::explanation;
 use crate::failure::Failure;
 use crate::grade::GradeOptions;
 use crate::grade::scores::{Score, State, TaskScore};
+use crate::stubs;
 
 /// The last line of a page. A file without it is the teacher's, and is never removed.
 pub(super) const SIGNATURE: &str = "<!-- Written by the Raft book's grader. -->\n";
@@ -117,7 +118,7 @@ fn section(task: &TaskScore, options: &GradeOptions) -> Result<String, Failure> 
 /// One mistake often fails several claims, so only the first failure is unfolded.
 fn claims(task: &TaskScore, options: &GradeOptions) -> Result<String, Failure> {
     let mut html = String::new();
-    let failed = task.claims.iter().filter(|it| it.is_graded && !it.holds);
+    let failed = task.claims.iter().filter(|it| it.fails());
     for (place, claim) in failed.enumerate() {
         let why = claim.why.as_deref().unwrap_or_default();
         let why = match &task.rerun {
@@ -132,13 +133,26 @@ fn claims(task: &TaskScore, options: &GradeOptions) -> Result<String, Failure> {
             "<details{open}><summary><b class=\"fails\">Fails:</b> {claim}</summary>\n{why}</details>"
         );
     }
-    if task.held > 0 {
-        let _ = writeln!(
-            html,
-            "<details><summary><b>{} passed</b></summary><ul>",
-            task.held
-        );
-        for claim in task.claims.iter().filter(|it| it.holds) {
+    let passed: Vec<_> = task
+        .claims
+        .iter()
+        .filter(|it| it.is_graded && !it.fails())
+        .collect();
+    if let Some(first) = passed.first() {
+        let count = passed.len();
+        let _ = if first.is_vacuous {
+            let why = stubs::EXPLANATION;
+            writeln!(
+                html,
+                "<details open><summary><b>{count} passed, but not counted</b></summary>\n<p>{why}</p><ul>"
+            )
+        } else {
+            writeln!(
+                html,
+                "<details><summary><b>{count} passed</b></summary><ul>"
+            )
+        };
+        for claim in passed {
             let _ = writeln!(html, "<li>{}</li>", escape(&claim.claim));
         }
         html += "</ul></details>\n";

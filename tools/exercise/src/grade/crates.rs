@@ -1,10 +1,11 @@
 //! Grades the programs that students wrote while following a chapter: `grade DIR 05.program`.
 
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use catalogue::{Claim, FOLDER};
-use start::Chapter;
+use start::{Chapter, MINE};
 use walkdir::{DirEntry, WalkDir};
 
 use super::handed_in::{Entry, Student};
@@ -57,6 +58,7 @@ pub(crate) fn grade(
     let class = Class {
         runner,
         chapter,
+        programs: programs(root)?,
         claims,
         options,
     };
@@ -73,9 +75,32 @@ fn build_book(runner: &Runner<'_>) -> Result<Tests, Failure> {
     }
 }
 
+/// The book's program at the end of a chapter or a sitting.
+struct Program {
+    chapter: Chapter,
+    lines: BTreeSet<String>,
+}
+
+/// Reads all programs, in the book's order.
+fn programs(root: &Path) -> Result<Vec<Program>, Failure> {
+    let mut programs = Vec::new();
+    for whole in (0..=u8::MAX).filter_map(Chapter::new) {
+        let sittings = (0..).map_while(|page| whole.sitting(page));
+        let earlier = sittings.filter(|it| Some(*it) != whole.last_sitting());
+        for chapter in earlier.chain([whole]) {
+            if let Some(folder) = chapter.finished(root).ok().filter(|it| it.is_dir()) {
+                let lines = Crate::read(&folder)?.lines();
+                programs.push(Program { chapter, lines });
+            }
+        }
+    }
+    Ok(programs)
+}
+
 struct Class<'a> {
     runner: Runner<'a>,
     chapter: Chapter,
+    programs: Vec<Program>,
     claims: Vec<Claim>,
     options: &'a GradeOptions,
 }
@@ -100,6 +125,19 @@ impl Class<'_> {
         }
     }
 
+    /// Finds out whether a crate belongs to another chapter: it equals that chapter's program, or
+    /// is closest to a later one. Being close to an earlier one only means that it is unfinished.
+    fn other_chapter(&self, folder: &Path) -> Option<Chapter> {
+        let (lines, due) = (Crate::read(folder).ok()?.lines(), self.runner.book.lines());
+        let distance = |other: &BTreeSet<String>| lines.symmetric_difference(other).count();
+        let copied = self.programs.iter().find(|it| it.lines == lines);
+        let later = self.programs.iter().skip_while(|it| it.lines != due);
+        let closest = copied.or_else(|| later.min_by_key(|it| distance(&it.lines)))?;
+        // A crate in a style of its own is closest to the shortest program, but shares little with it.
+        let is_similar = 2 * lines.intersection(&closest.lines).count() > closest.lines.len();
+        (is_similar && closest.lines != due).then_some(closest.chapter)
+    }
+
     fn grade(&self, student: &Student<'_>) -> Result<Score, Failure> {
         let mut best = TaskScore {
             task: format!("{}.program", self.chapter),
@@ -110,11 +148,36 @@ impl Class<'_> {
         let (untried, mut notes) = (best.clone(), Vec::new());
         let mut crates = find(student, self.chapter);
         let has_usual = crates.iter().any(|it| it.has_usual_name);
+        // `cargo start --finished` writes our program of any chapter into a folder of any name.
+        crates.retain(|it| {
+            let other = self.other_chapter(&it.folder);
+            let Some(other) = other.filter(|_| !it.has_usual_name) else {
+                return true;
+            };
+            let is_extra = has_usual || it.folder.parent().is_some_and(|it| it.ends_with(MINE));
+            let verdict = if is_extra {
+                "does not count, because"
+            } else {
+                "was graded, although"
+            };
+            let main = it.main.display();
+            notes.push(format!(
+                "{main} {verdict} it looks like the program of chapter {other}"
+            ));
+            !is_extra
+        });
         let alike = crates.iter().filter(|it| it.has_usual_name == has_usual);
         let crowd = versions::crowd(&alike.map(|it| &*it.main).collect::<Vec<_>>());
         if let Some(crowd) = crowd.filter(|_| !student.is_one_person) {
             best.leave_open(&crowd);
             crates.clear();
+        } else if crates.is_empty()
+            && let Some(note) = notes.first()
+        {
+            let usual = self.chapter.crate_folder();
+            best.leave_open(&format!(
+                "{note}. If it is the student's own, move it to {usual}"
+            ));
         } else if crates.is_empty() && !student.entries.is_empty() {
             notes.push(format!("found no {MAIN}"));
         }
@@ -175,7 +238,7 @@ impl Class<'_> {
                     }
                 }
                 task.state = State::Tried;
-                task.set_claims(trials.iter().map(|it| scores::judged(&[], it)).collect());
+                task.set_claims(trials.iter().map(scores::judged).collect());
             }
         }
         Ok(())

@@ -106,7 +106,7 @@ impl<'a> Student<'a> {
 #[derive(Debug)]
 pub(crate) struct Submissions<'a> {
     pub(crate) students: Vec<Student<'a>>,
-    /// Notes on files that belong to no student.
+    /// Notes on the whole class, and on files that belong to no student.
     pub(crate) notes: Vec<String>,
     /// Notes on work whose mark does not reach a student. They make grading fail.
     pub(super) problems: Vec<String>,

@@ -4,7 +4,8 @@
 //! |---|---|
 //! | sort the files by student | `handed_in`, `students`, `names`, `class_list`, `groups` |
 //! | find the answers | `search`, `known`, `engines`, `versions`, `copies` |
-//! | test the chapters' tasks and programs | `build`, `witness`, `crates` |
+//! | choose the tasks that count | `selection` |
+//! | test the chapters' tasks and programs | `build`, `witness`, `misconceptions`, `crates` |
 //! | test the course's engines | `stages`, `programs`, `project`, `errors`, `interpreter` |
 //! | report | `results`, `scores`, `weights`, `table`, `csv`, `junit`, `gradescope` |
 //!
@@ -27,12 +28,14 @@ mod handed_in;
 mod interpreter;
 mod junit;
 mod known;
+mod misconceptions;
 mod names;
 mod programs;
 mod project;
 mod results;
 pub(crate) mod scores;
 mod search;
+mod selection;
 mod stages;
 mod students;
 mod table;
@@ -40,15 +43,15 @@ mod versions;
 mod weights;
 pub(crate) mod witness;
 
-use std::collections::BTreeSet;
+use std::cell::RefCell;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use build::{Builder, Built};
-use catalogue::Task;
-use engines::Form;
+use catalogue::{Task, Wrong};
 use handed_in::{Student, Submissions};
 use known::Known;
+use misconceptions::{Failures, Misconceptions};
 use results::{Interim, grade_class};
 use scores::{Score, State, TaskScore};
 use search::Answer;
@@ -59,8 +62,8 @@ use witness::Trial;
 use crate::bench::Bench;
 use crate::check::Workspace;
 use crate::claims::Outcome;
-use crate::course;
 use crate::failure::Failure;
+use crate::{course, stubs, verify};
 
 /// The time limit for compiling a student's answers. If they reach it together, each gets it again.
 const COMPILING: Duration = Duration::from_secs(120);
@@ -128,43 +131,9 @@ pub(crate) fn grade(
     let known = tasks_of_all.map(|task| Known::read(&workspace.root, task, tasks));
     let mut known = known.collect::<Result<Vec<_>, _>>()?;
     let mut all = read(Some(&workspace.root), &known, !tasks.is_empty(), options)?;
-    let begun = all.students.iter().flat_map(Student::answers);
-    let begun: Vec<_> = begun.filter(|answer| answer.is_begun()).collect();
-    // A script among the answers to a chapter must not make the course count for everybody.
-    let has_engines = begun.iter().all(|it| it.task.is_stage())
-        || begun
-            .iter()
-            .any(|it| it.task.is_stage() && matches!(it.form, Form::Rust));
-    let is_due = |it: &&Task| match tasks {
-        [] => has_engines,
-        _ => tasks.iter().any(|task| task.id() == it.id()),
-    };
-    let stages: Vec<_> = workspace.course.iter().filter(is_due).collect();
-    if let Some(engine) = begun
-        .iter()
-        .find(|it| it.task.is_stage())
-        .filter(|_| tasks.is_empty() && !has_engines)
-    {
-        let file = engine.path.display();
-        all.notes.push(format!(
-            "{file} may be an engine. To grade the course, name its stages"
-        ));
-    }
-    known.retain(|it| !it.task.is_stage());
-    let chapters: BTreeSet<_> = begun.iter().map(|answer| answer.task.chapter).collect();
-    let is_asked = |it: &&Known<'_>| {
-        // If the command line names no tasks, grade the chapters that have submissions.
-        // A retired task counts only if somebody has answered it.
-        let is_set = !it.task.about.retired
-            || begun
-                .iter()
-                .any(|answer| answer.task.key() == it.task.key());
-        it.is_asked && (!tasks.is_empty() || is_set && chapters.contains(&it.task.chapter))
-    };
-    let asked: Vec<_> = known.iter().filter(is_asked).map(|it| it.task).collect();
-    options
-        .weights
-        .check(asked.iter().chain(&stages).map(|it| it.id()))?;
+    let due = selection::select(workspace, tasks, &mut all);
+    options.weights.check(due.iter().map(|it| it.id()))?;
+    let (stages, asked): (Vec<_>, Vec<_>) = due.into_iter().partition(|it| it.is_stage());
     // If one task of a chapter is graded, keep the whole chapter, because all tasks of a chapter
     // are compiled together.
     known.retain(|it| asked.iter().any(|task| task.chapter == it.task.chapter));
@@ -178,7 +147,9 @@ pub(crate) fn grade(
     );
     let prepare = || Stages::prepare(Some(workspace), &stages, &all.students, options);
     let mut class = Class {
+        root: &workspace.root,
         asked,
+        misconceptions: RefCell::default(),
         stages: (!stages.is_empty()).then(prepare).transpose()?,
         builder: Builder {
             bench: &bench,
@@ -276,7 +247,9 @@ pub(crate) fn unrecognized(workspace: &Workspace, tasks: &[&Task]) -> Result<Vec
 
 /// The information needed to grade a student's answers.
 struct Class<'a, 'b> {
+    root: &'b Path,
     asked: Vec<&'a Task>,
+    misconceptions: RefCell<Misconceptions>,
     stages: Option<Stages<'b>>,
     builder: Builder<'a, 'b>,
     options: &'b GradeOptions,
@@ -359,6 +332,11 @@ impl<'a> Class<'a, '_> {
             });
             versions::improve(&mut tasks, scores.collect::<Result<_, _>>()?);
         }
+        // This comes last, because compiling our wrong answers replaces the student's programs.
+        for (task, score) in self.asked.iter().zip(&mut tasks) {
+            let test = |wrong: &Wrong| self.try_wrong(task, wrong);
+            self.misconceptions.borrow_mut().add_to(score, task, test)?;
+        }
         let mut notes = Vec::new();
         if let Some(stages) = &self.stages {
             let graded = stages.grade(student, &|it| interim([tasks.clone(), it].concat()))?;
@@ -386,10 +364,28 @@ impl<'a> Class<'a, '_> {
             Some(Built::Broken(why)) => untried(State::Broken, Some(why.clone())),
             Some(Built::Unclear(why)) => untried(State::NotGraded, Some(why.clone())),
             Some(Built::Ready(program)) => match self.try_all(task, program) {
-                Ok(tried) => Ok(TaskScore::tried(task, answer, &tried)),
+                Ok(tried) => {
+                    let stubs = stubs::read(self.root, task)?;
+                    Ok(TaskScore::tried(task, answer, &tried, &stubs))
+                }
                 Err(Failure::Failed(why)) => untried(State::NotGraded, Some(why)),
                 Err(other) => Err(other),
             },
+        }
+    }
+
+    /// Tests one of our wrong answers. No mark depends on it, so one that cannot be tested has no
+    /// results, and matches no student's answer.
+    fn try_wrong(&self, task: &'a Task, wrong: &Wrong) -> Result<Failures, Failure> {
+        let trials = verify::wrong_answer(self.root, task, wrong).and_then(|text| {
+            match self.builder.build(&[(task, text)])?.pop() {
+                Some((_, Built::Ready(program))) => self.try_all(task, &program),
+                _ => Ok(Vec::new()),
+            }
+        });
+        match trials {
+            Err(Failure::Failed(_)) => Ok(Failures::new()),
+            trials => Ok(trials?.iter().map(|it| scores::judged(it).why).collect()),
         }
     }
 

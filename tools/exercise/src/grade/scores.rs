@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
 
-use catalogue::{Claim, Task, Wrong};
+use catalogue::{Claim, Task};
 use serde::{Serialize, Serializer};
 
 use super::handed_in::Student;
@@ -18,6 +18,7 @@ use super::witness::Trial;
 use crate::claims::Outcome;
 use crate::course::{self, Scored, Verdict};
 use crate::failure::Failure;
+use crate::stubs::{self, Stub};
 
 /// The maximum length of an explanation. The rest is cut off.
 const MAX_CHARACTERS: usize = 4000;
@@ -31,7 +32,7 @@ pub(crate) struct Scores {
     pub(crate) is_complete: bool,
     /// The time limit for a task, in seconds.
     pub(crate) limit: u64,
-    /// Notes on files that belong to no student.
+    /// Notes on the whole class, and on files that belong to no student.
     pub(crate) notes: Vec<String>,
     pub(crate) students: Vec<Score>,
 }
@@ -129,14 +130,17 @@ pub(crate) struct ClaimScore {
     pub(crate) test: String,
     /// The description of the claim.
     pub(crate) claim: String,
+    /// Whether the claim earns its point.
     pub(crate) holds: bool,
+    /// Whether the test passed, but earns nothing because a stub does as well as the answer.
+    #[serde(skip)]
+    pub(crate) is_vacuous: bool,
     /// False if it is not known whether the claim holds.
     pub(crate) is_graded: bool,
     /// The duration of the test.
     pub(crate) seconds: f64,
     pub(crate) why: Option<String>,
-    /// The misconception behind this failure, if the failure matches one of the task's known wrong
-    /// answers.
+    /// The misconception behind this failure, if the answer's failures single one out.
     pub(crate) misconception: Option<String>,
 }
 
@@ -264,8 +268,20 @@ impl TaskScore {
         score
     }
 
-    pub(crate) fn tried(task: &Task, answer: &Answer<'_>, trials: &[Trial<'_>]) -> Self {
-        let claims = trials.iter().map(|trial| judged(&task.about.wrong, trial));
+    pub(crate) fn tried(
+        task: &Task,
+        answer: &Answer<'_>,
+        trials: &[Trial<'_>],
+        stubs: &[Stub],
+    ) -> Self {
+        let is_stub = stubs::do_as_well(stubs, trials.iter().map(|it| (it.claim, &it.outcome)));
+        let claims = trials.iter().map(judged).map(|mut claim| {
+            if is_stub && claim.holds {
+                (claim.holds, claim.is_vacuous) = (false, true);
+                claim.why = Some(format!("Passed, but not counted. {}", stubs::EXPLANATION));
+            }
+            claim
+        });
         Self::of(task, Some(answer), State::Tried, claims, None)
     }
 
@@ -433,11 +449,17 @@ impl ClaimScore {
             test: claim.test.clone(),
             claim: claim.says.clone(),
             holds: false,
+            is_vacuous: false,
             is_graded: true,
             seconds: 0.0,
             why: None,
             misconception: None,
         }
+    }
+
+    /// Whether the answer is known not to meet this claim.
+    pub(crate) fn fails(&self) -> bool {
+        self.is_graded && !self.holds && !self.is_vacuous
     }
 
     fn leave_open(&mut self, why: &str) {
@@ -451,24 +473,14 @@ fn as_text<S: Serializer>(path: &Option<PathBuf>, to: S) -> Result<S::Ok, S::Err
     path.as_ref().map(|it| it.to_string_lossy()).serialize(to)
 }
 
-pub(super) fn judged(known: &[Wrong], trial: &Trial<'_>) -> ClaimScore {
-    let claim = trial.claim;
-    let score = ClaimScore {
+pub(super) fn judged(trial: &Trial<'_>) -> ClaimScore {
+    ClaimScore {
         holds: trial.outcome == Outcome::Holds,
         is_graded: !matches!(trial.outcome, Outcome::NotGraded(_)),
         // Round to hundredths of a second: further digits would only be timing noise.
         seconds: (trial.took.as_secs_f64() * 100.0).round() / 100.0,
-        ..ClaimScore::untried(claim)
-    };
-    let Some(why) = reason(&trial.outcome) else {
-        return score;
-    };
-    let is_known = |wrong: &&Wrong| wrong.fails == claim.test && why.contains(&wrong.answer);
-    let wrong = known.iter().find(is_known);
-    ClaimScore {
-        misconception: wrong.map(|wrong| wrong.misconception.clone()),
-        why: Some(shortened(&why)),
-        ..score
+        why: reason(&trial.outcome).map(|why| shortened(&why)),
+        ..ClaimScore::untried(trial.claim)
     }
 }
 

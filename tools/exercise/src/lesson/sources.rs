@@ -1,6 +1,7 @@
 //! Reads a reader's crate, and adapts it so that a test can include it as the module `program`.
 
 use std::borrow::Cow;
+use std::collections::BTreeSet;
 use std::path::{self, Path, PathBuf};
 
 use proc_macro2::{Delimiter, TokenStream, TokenTree};
@@ -75,6 +76,15 @@ impl Crate {
     pub(crate) fn is_copy_of(&self, original: &Self) -> bool {
         let mut sources = original.files.keys().filter(|it| it.starts_with("src"));
         sources.all(|name| is_copy(&self.text(name), &original.text(name)))
+    }
+
+    /// The distinct lines of the files in `src`, without their indentation.
+    pub(crate) fn lines(&self) -> BTreeSet<String> {
+        let mut lines = BTreeSet::new();
+        for name in self.files.keys().filter(|it| it.starts_with("src")) {
+            lines.extend(self.text(name).lines().map(|it| it.trim().to_owned()));
+        }
+        lines
     }
 
     /// The text of a file, which is empty if the file is missing.

@@ -221,6 +221,7 @@ fn a_test_that_uses_the_equality_of_the_student_s_type_is_reported() {
         }
         tiny.write(file, &(tiny.read(file) + defined));
     }
+    tiny.replace(&format!("{TASK_FOLDER}/stubs.toml"), "1", "Number(1)");
     let tests = "exercises/01-tiny/tests/double.rs";
     tiny.replace(tests, "double::times", "double::{Number, times}");
     tiny.replace(tests, "{}", "{:?}");

@@ -19,14 +19,14 @@ use crate::tiny::{FILE, RIGHT, Tiny, WRONG};
 const TIMEOUT: Duration = Duration::from_secs(120);
 
 /// Writes submissions. Each is a path relative to the class folder, and the file's contents.
-fn class(tiny: &Tiny, files: &[(&str, &str)]) {
+pub(crate) fn class(tiny: &Tiny, files: &[(&str, &str)]) {
     for (name, text) in files {
         tiny.write(&format!("class/{name}"), text);
     }
 }
 
 /// Grades the class, and returns the output and the scores.
-fn graded(tiny: &Tiny, words: &str) -> (String, Value) {
+pub(crate) fn graded(tiny: &Tiny, words: &str) -> (String, Value) {
     let (code, said) = tiny.run(&format!("grade class {words}"));
     assert_eq!(code, 0, "{said}");
     let scores = tiny.read("class/scores.json");
@@ -47,7 +47,7 @@ fn first_task(scores: &Value, student: &str) -> (u64, String) {
 }
 
 /// Returns an answer whose `times` function has this body.
-fn answer(body: &str) -> String {
+pub(crate) fn answer(body: &str) -> String {
     format!("//! Mine.\npub fn times(number: u32) -> u32 {{\n    {body}\n}}\n")
 }
 

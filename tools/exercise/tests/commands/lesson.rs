@@ -254,6 +254,31 @@ fn each_student_is_graded_on_their_own_crate() {
 }
 
 #[test]
+fn our_program_of_another_chapter_earns_nothing_under_any_name() {
+    let tiny = with_chapter("01");
+    let later = format!("{PROGRAM}fn a() {{}}\nfn b() {{}}\n");
+    tiny.write("chapters/02-later/src/main.rs", &later);
+    for (folder, main) in [
+        ("anna/mine/small", &PROGRAM.replace("* 2", "* 3")),
+        ("anna/mine/three", &format!("{later}fn edited() {{}}")),
+        ("ben/mine/three", &later),
+        ("chris/mine/small", &later),
+        ("dora", &later),
+    ] {
+        tiny.write(&format!("class/{folder}/src/main.rs"), main);
+    }
+    let said = [
+        "anna 1/2",
+        "does not count, because it looks like the program of chapter 02",
+        "ben ? not graded",
+        "chris 2/2",
+        "dora 2/2",
+        "was graded, although",
+    ];
+    expect(&tiny, "grade class 01.program", 1, &said);
+}
+
+#[test]
 #[cfg(unix)] // Elsewhere, the programs that hang would outlive the test.
 fn a_timeout_counts_only_if_the_program_of_the_book_still_passes() {
     let tiny = with_chapter("01");

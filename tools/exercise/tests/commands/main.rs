@@ -4,6 +4,7 @@ mod authors;
 mod course;
 mod grading;
 mod lesson;
+mod marks;
 mod mine;
 mod offline;
 mod teaching;

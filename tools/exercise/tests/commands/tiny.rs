@@ -119,6 +119,8 @@ impl Tiny {
             tiny.write(&format!("{task_folder}/solution.rs"), &filled(SOLUTION));
             tiny.write(&format!("{task_folder}/wrong/adds.rs"), &filled(ADDS));
             tiny.write(&format!("{task_folder}/task.toml"), &filled(ABOUT));
+            let stubs = "stubs = [{ bodies = ['1'], passes = [] }]";
+            tiny.write(&format!("{task_folder}/stubs.toml"), stubs);
             lib = format!("{lib}pub mod {name};\n");
             page = format!("{page}`cargo exercise check 01.{number}`\n");
         }
