@@ -40,7 +40,7 @@
 // | `alert` | messages that must be seen without a logger too |
 // | `timeline` | shows where a slow request spent its time |
 // | `random` | random ids |
-// | `lookup` | resolves host names |
+// | `lookup` | resolves host names, and finds an address that works |
 // | `address` | parses addresses |
 // | `text` | reads text files that people edit |
 

@@ -6,6 +6,8 @@
 //! The system's resolver blocks, and cannot be cancelled. So a name has one lookup at a time, on a
 //! thread of its own: a runtime that shuts down would wait for one of its blocking threads.
 
+mod race;
+
 use std::collections::BTreeMap;
 use std::io;
 use std::net::{SocketAddr, ToSocketAddrs};
@@ -14,6 +16,8 @@ use std::time::Duration;
 
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout_at};
+
+pub use race::race;
 
 /// How long a lookup may take before the previous answer is used.
 const FRESH_ANSWER_TIMEOUT: Duration = Duration::from_millis(250);
@@ -64,7 +68,18 @@ pub async fn timeout_after_lookup<F: Future>(
     limit: Duration,
     connecting: F,
 ) -> Option<F::Output> {
-    SYSTEM.timeout(address, limit, connecting).await
+    // Each layer would otherwise hold a copy of the future, which is large with TLS.
+    let limited = SYSTEM.timeout(address, limit, Box::pin(connecting));
+    race::report_timeout(address, limited).await
+}
+
+/// How long it may take to open a connection, including TLS and the hello. That is three or four
+/// round trips, and an election timeout should last ten. The extra second is for [`race()`].
+pub fn connect_timeout(election_timeout: Duration) -> Duration {
+    let second = Duration::from_secs(1);
+    // A start may wait this long for a silent address. More would not help anybody, because a link
+    // does not survive round trips of over four seconds.
+    election_timeout.clamp(second, 19 * second) + second
 }
 
 #[derive(Clone)]

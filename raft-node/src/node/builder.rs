@@ -327,7 +327,8 @@ impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
     /// Sets the node's unit of time, 100 ms by default. A leader sends a heartbeat every tick, and
     /// the other nodes elect a new leader after 10 to 20 ticks without a heartbeat. All nodes
     /// should use the same tick, and an election timeout should be many times longer than a disk
-    /// write.
+    /// write or a round trip. Opening a connection may take ten ticks plus one second, within a
+    /// range of 2 to 20 seconds.
     pub fn tick(mut self, tick: Duration) -> Self {
         self.tick = tick.max(Duration::from_millis(1));
         self

@@ -14,8 +14,9 @@ use super::builder::Builder;
 use super::run::Opened;
 use crate::address::is_wildcard;
 use crate::alert::alert;
-use crate::core::{Core, Settings};
+use crate::core::{Core, ELECTION_TICKS, Settings};
 use crate::disk::{Lock, RealDirectory};
+use crate::lookup::connect_timeout;
 use crate::machine::Machine;
 use crate::machine::encoding::label_of;
 use crate::membership::admission::{Policy, first_entries, load_seats};
@@ -91,6 +92,7 @@ impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
                 versions: LocalVersions::new(self.versions),
                 claims: claims.clone(),
                 traffic: Traffic::default(),
+                connect_timeout: self.connect_timeout(),
                 callers: Arc::default(),
             })
         };
@@ -99,6 +101,7 @@ impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
             member: member.clone(),
             versions: self.versions,
             preferences: self.preferences(),
+            connect_timeout: self.connect_timeout(),
             phase: phase.subscribe(),
             requests,
         };
@@ -147,6 +150,10 @@ impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
         self.run(opened, (local, listener, listening), contacts)
     }
 
+    fn connect_timeout(&self) -> Duration {
+        connect_timeout(self.tick.saturating_mul(ELECTION_TICKS))
+    }
+
     fn ballots(&self) -> Result<Ballots, StartError> {
         Ballots::load(&RealDirectory::existing(&self.directory)).map_err(unusable)
     }
@@ -173,6 +180,7 @@ impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
             token: self.token,
             takes_seat: self.preferences().takes_seat,
             tick: self.tick,
+            connect_timeout: self.connect_timeout(),
             join_timeout: self.join_timeout,
             versions: self.versions,
         }

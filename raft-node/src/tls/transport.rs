@@ -16,7 +16,7 @@ use super::refusals::{Refusals, explain};
 use super::trust::{Side, is_for};
 use crate::transport::{Tcp, Transport};
 
-/// The timeout for a handshake.
+/// The minimum timeout for an incoming handshake.
 const HANDSHAKE_TIME: Duration = Duration::from_secs(5);
 
 /// The maximum number of handshakes in progress on the peer port. At this limit, a new connection
@@ -36,6 +36,7 @@ pub struct Tls<T = Tcp> {
     credentials: Credentials,
     refusals: Arc<Mutex<Refusals>>,
     on_eviction: Option<fn(&str)>,
+    handshake_timeout: Duration,
 }
 
 impl Tls {
@@ -56,6 +57,7 @@ impl Tls {
             credentials,
             refusals: Arc::default(),
             on_eviction: None,
+            handshake_timeout: HANDSHAKE_TIME,
         }
     }
 }
@@ -68,6 +70,7 @@ impl<T> Tls<T> {
             credentials: self.credentials,
             refusals: self.refusals,
             on_eviction: self.on_eviction,
+            handshake_timeout: self.handshake_timeout,
         }
     }
 
@@ -76,6 +79,13 @@ impl<T> Tls<T> {
     #[must_use]
     pub fn on_eviction(mut self, report: fn(&str)) -> Self {
         self.on_eviction = Some(report);
+        self
+    }
+
+    /// Raises the timeout for an incoming handshake from 5 seconds. A lower value has no effect.
+    #[must_use]
+    pub fn handshake_timeout(mut self, timeout: Duration) -> Self {
+        self.handshake_timeout = timeout.max(HANDSHAKE_TIME);
         self
     }
 
@@ -103,12 +113,12 @@ impl<T> Tls<T> {
     ///
     /// # Errors
     /// A refusal has the kind [`InvalidData`](io::ErrorKind::InvalidData), and gives its cause. A
-    /// handshake times out after 5 seconds.
+    /// handshake times out after 5 seconds by default.
     pub async fn admit<S>(&self, stream: S, from: &str) -> io::Result<TlsStream<S>>
     where
         S: AsyncRead + AsyncWrite + Unpin,
     {
-        let result = timeout(HANDSHAKE_TIME, handshake(&self.credentials, stream)).await?;
+        let result = timeout(self.handshake_timeout, handshake(&self.credentials, stream)).await?;
         // Load balancers connect and hang up all the time. That does not count as a refusal.
         if let Err(error) = &result
             && error.kind() == io::ErrorKind::InvalidData

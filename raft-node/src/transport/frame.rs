@@ -4,6 +4,7 @@
 //! connection: engine messages, one snapshot, or one request.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use bytes::Bytes;
 use raft_kernel::{Index, Message, NodeId};
@@ -39,17 +40,21 @@ pub(crate) struct Hello {
     /// [`PLAIN_VERSION`] of the protocol.
     #[serde(skip)]
     pub(crate) versions: Versions,
+    /// How long the connecting node waits for the connection and the answer. It is not sent.
+    #[serde(skip)]
+    pub(crate) timeout: Duration,
 }
 
 impl Hello {
     /// The hello of a node that does not speak for a cluster.
-    pub(crate) fn without_cluster(member: &Member, versions: Versions) -> Self {
+    pub(crate) fn without_cluster(member: &Member, versions: Versions, timeout: Duration) -> Self {
         Hello {
             cluster: None,
             from: 0,
             member: member.clone(),
             to: None,
             versions,
+            timeout,
         }
     }
 

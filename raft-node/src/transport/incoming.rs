@@ -30,7 +30,7 @@ use crate::work::{Sample, Upkeep};
 /// for joining nodes.
 const CONNECTIONS: usize = 256;
 
-/// How long to wait for the `Hello` frame on a new connection.
+/// The minimum time to wait for the `Hello` frame on a new connection.
 const HELLO_TIME: Duration = Duration::from_secs(5);
 
 /// The timeout for the next frame of a connection.
@@ -204,7 +204,7 @@ impl<H: Host, N: SnapshotStore> Accepting<H, N> {
     {
         let (read, write) = split(stream);
         let (mut reader, mut writer) = (FrameReader::new(read), FrameWriter::new(write));
-        let hello = timeout(HELLO_TIME, reader.hello()).await;
+        let hello = timeout(HELLO_TIME.max(self.local.connect_timeout), reader.hello()).await;
         let hello = match hello.map_err(|_| StreamError::Silent)? {
             Err(error @ StreamError::OtherVersion(_)) => {
                 // Send an explicit refusal, or a joining node would retry forever.

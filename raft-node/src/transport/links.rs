@@ -31,9 +31,6 @@ const MAX_HEARD: usize = 256;
 /// The maximum number of messages that wait for a peer.
 const QUEUE: usize = 1024;
 
-/// The timeout for opening a connection, including the hello but not the first lookup of a name.
-const CONNECT_TIME: Duration = Duration::from_secs(2);
-
 /// Once a write has this many bytes, no more frames are added to it.
 const WRITE_BATCH: usize = 256 << 10;
 
@@ -68,6 +65,7 @@ pub(crate) struct Local {
     pub(crate) versions: LocalVersions,
     pub(crate) claims: Claims,
     pub(crate) traffic: Traffic,
+    pub(crate) connect_timeout: Duration,
     /// Each connection that a member has opened to this node holds a clone.
     pub(crate) callers: Arc<()>,
 }
@@ -82,7 +80,7 @@ impl Local {
 
     /// The hello for a probe, which the other node does not take as news about this member.
     pub(crate) fn hello_to_probe(&self) -> Hello {
-        Hello::without_cluster(&self.member, self.versions.get())
+        Hello::without_cluster(&self.member, self.versions.get(), self.connect_timeout)
     }
 
     /// The hello for a connection to any member.
@@ -93,6 +91,7 @@ impl Local {
             member: self.member.clone(),
             to: None,
             versions: self.versions.get(),
+            timeout: self.connect_timeout,
         }
     }
 }
@@ -589,7 +588,7 @@ async fn greet<T: Transport>(
         })?;
         Ok::<_, StreamError>((answer, reader, writer))
     };
-    let opened = timeout_after_lookup(address, CONNECT_TIME, opening).await;
+    let opened = timeout_after_lookup(address, hello.timeout, opening).await;
     let is_turned_away = match opened {
         Some(Ok((HelloAnswer::Refused(_), ..))) => true,
         // Any node may close a connection, for example while it starts. A member that then fell
@@ -598,7 +597,7 @@ async fn greet<T: Transport>(
         _ => false,
     };
     let error = match opened {
-        None => NoConnection::Later(format!("no connection within {CONNECT_TIME:?}")),
+        None => NoConnection::Later(format!("no connection within {:?}", hello.timeout)),
         Some(Err(StreamError::Foreign) | Ok((HelloAnswer::Versions(_), ..))) => {
             NoConnection::Refused(StreamError::Foreign.to_string())
         }

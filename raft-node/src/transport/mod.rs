@@ -19,7 +19,7 @@ use std::net::SocketAddr;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::{TcpListener, TcpStream};
 
-use crate::lookup::{resolve, try_resolve};
+use crate::lookup::{race, resolve, try_resolve};
 
 pub use bind::{bind_tcp, bind_udp};
 pub(crate) use calls::{CallHandler, CallPool};
@@ -68,8 +68,8 @@ pub trait Transport: Clone + Send + Sync + 'static {
     /// take that as a sign that their leader has died, and replace it without waiting for an
     /// election timeout.
     ///
-    /// A node cancels the attempt after two seconds. Build on [`Tcp`] to tolerate slower lookups
-    /// of host names.
+    /// A node cancels the attempt after an election timeout plus one second, within a range of 2 to
+    /// 20 seconds. Build on [`Tcp`] to tolerate slower lookups of host names.
     fn connect(&self, address: &str) -> impl Future<Output = io::Result<Self::Stream>> + Send;
 }
 
@@ -81,6 +81,9 @@ pub trait Transport: Clone + Send + Sync + 'static {
 /// A host name is looked up for each connection. An attempt waits up to six seconds for a name's
 /// first answer. After that, it waits 250 ms, and then uses the previous one. A slower lookup goes
 /// on, and serves the next attempt.
+///
+/// If a name has several addresses, the attempts overlap, as in RFC 8305. They start at most 250 ms
+/// apart, and all within about half a second. A silent address is logged, and comes last next time.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Tcp;
 
@@ -112,7 +115,7 @@ impl Transport for Tcp {
 
     async fn connect(&self, address: &str) -> io::Result<TcpStream> {
         let found = try_resolve(address).await.map_err(unresolved)?;
-        let stream = TcpStream::connect(&*found).await?;
+        let stream = race(address, found, TcpStream::connect).await?;
         // Frames are already batched, so the operating system need not wait for more.
         stream.set_nodelay(true)?;
         Ok(stream)

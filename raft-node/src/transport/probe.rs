@@ -23,7 +23,8 @@ use super::stream::{FrameReader, FrameWriter, StreamError};
 use super::{Transport, Versions};
 use crate::replica::Member;
 
-/// How long a starting node keeps a connection, and how long others wait for its replies.
+/// How long a starting node keeps a connection, and how long others wait for its replies, unless
+/// the connect timeout is longer.
 const EXCHANGE_TIME: Duration = Duration::from_secs(5);
 
 /// A probe that fails within this time is repeated once, after the same time. A node drops its
@@ -153,7 +154,7 @@ async fn probe_once<T: Transport>(
     let mut hello = own.clone();
     let mut opened = open(transport, address, &hello).await?;
     if opened.id == 0 {
-        let is_founding = match reply(&mut opened).await {
+        let is_founding = match reply(&mut opened, own).await {
             Ok(Reply::Founding(is_founding)) => Some(is_founding),
             Err(StreamError::Closed) => None,
             Ok(_) => return Err(NoConnection::Later(StreamError::Unexpected.to_string())),
@@ -182,8 +183,8 @@ async fn probe_once<T: Transport>(
     }
 }
 
-async fn reply<S: AsyncRead>(opened: &mut Opened<S>) -> Result<Reply, StreamError> {
-    let next = timeout(EXCHANGE_TIME, opened.reader.next()).await;
+async fn reply<S: AsyncRead>(opened: &mut Opened<S>, own: &Hello) -> Result<Reply, StreamError> {
+    let next = timeout(EXCHANGE_TIME.max(own.timeout), opened.reader.next()).await;
     Ok(next.map_err(|_| StreamError::Silent)??.0)
 }
 
@@ -196,9 +197,9 @@ pub(crate) async fn ask_for_consent<T: Transport>(
 ) -> Option<u64> {
     let opened = open(transport, address, own).await;
     let mut opened = opened.ok().filter(|opened| opened.id == 0)?;
-    reply(&mut opened).await.ok()?;
+    reply(&mut opened, own).await.ok()?;
     opened.writer.send(&Question::Consent).await.ok()?;
-    let agrees = reply(&mut opened).await.ok()? == Reply::Consent(true);
+    let agrees = reply(&mut opened, own).await.ok()? == Reply::Consent(true);
     agrees.then_some(opened.member.incarnation)
 }
 
@@ -219,10 +220,10 @@ pub(crate) async fn ask_if_supported<T: Transport>(
         }
         let asking = async {
             if opened.id == 0 {
-                reply(&mut opened).await?;
+                reply(&mut opened, own).await?;
             }
             opened.writer.send(question).await?;
-            reply(&mut opened).await
+            reply(&mut opened, own).await
         };
         match asking.await {
             Ok(reply) => return Ok(Some(reply)),
@@ -276,6 +277,7 @@ pub(crate) type FoundingRequest = (Member, Question, oneshot::Sender<Reply>);
 pub(crate) struct Starting {
     pub(crate) member: Member,
     pub(crate) versions: Versions,
+    pub(crate) connect_timeout: Duration,
     pub(crate) claims: Claims,
     pub(crate) preferences: Preferences,
     pub(crate) phase: watch::Receiver<Phase>,
@@ -286,7 +288,8 @@ impl Starting {
     /// Handles a connection. Only probes and questions of founders get an answer. The connection of
     /// a member is closed, and that member retries later.
     pub(crate) async fn answer<S: AsyncRead + AsyncWrite + Send + Unpin>(self, stream: S) {
-        if let Ok(Err(error)) = timeout(EXCHANGE_TIME, self.exchange(stream)).await {
+        let limit = EXCHANGE_TIME.max(self.connect_timeout);
+        if let Ok(Err(error)) = timeout(limit, self.exchange(stream)).await {
             tracing::trace!("a connection has ended: {error}");
         }
     }

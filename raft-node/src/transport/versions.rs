@@ -106,7 +106,7 @@ mod tests {
         };
         let hello = Hello {
             cluster: Some(1),
-            ..Hello::without_cluster(&member, Versions::new(&(1..=2), None))
+            ..Hello::without_cluster(&member, Versions::new(&(1..=2), None), harness::TIMEOUT)
         };
         let closing = async {
             let mut stream = listener.recv().await.expect("the member connects");

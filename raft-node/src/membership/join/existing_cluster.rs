@@ -82,7 +82,7 @@ impl<T: Transport> Joiner<T> {
 
     /// Collects what the members of `cluster` know about this node's address.
     async fn inquire(&self, cluster: u64, found: &Survey, member: &Member) -> Findings {
-        let hello = Hello::without_cluster(member, self.versions);
+        let hello = Hello::without_cluster(member, self.versions, self.connect_timeout);
         let mut findings = Findings {
             own: vec![member.address.clone()],
             incarnation: member.incarnation,
@@ -167,7 +167,7 @@ impl<T: Transport> Joiner<T> {
         address: &str,
         member: &Member,
     ) -> Result<Result<Place, String>, StartError> {
-        let hello = Hello::without_cluster(member, self.versions);
+        let hello = Hello::without_cluster(member, self.versions, self.connect_timeout);
         let request = Question::Join(JoinRequest {
             id: self.id,
             member: member.clone(),

@@ -52,6 +52,7 @@ pub(crate) struct Joiner<T> {
     pub(crate) token: Option<u32>,
     pub(crate) takes_seat: bool,
     pub(crate) tick: Duration,
+    pub(crate) connect_timeout: Duration,
     pub(crate) join_timeout: Duration,
     pub(crate) versions: Versions,
 }
@@ -189,7 +190,7 @@ impl<T: Transport> Joiner<T> {
     ) -> Result<Place, StartError> {
         let addresses = [&self.join[..], &self.bootstrap_with].concat();
         let may_found = self.join.is_empty() || !self.bootstrap_with.is_empty();
-        let hello = Hello::without_cluster(member, self.versions);
+        let hello = Hello::without_cluster(member, self.versions, self.connect_timeout);
         let began = Instant::now();
         loop {
             let asking = survey(&self.transport, &addresses, &hello, |_| false);

@@ -42,7 +42,7 @@ impl<T: Transport> Joiner<T> {
         member: &Member,
         progress: &mut Progress,
     ) -> Result<Option<Place>, StartError> {
-        let hello = Hello::without_cluster(member, self.versions);
+        let hello = Hello::without_cluster(member, self.versions, self.connect_timeout);
         let Some(mut present) = self.take_attendance(found, &hello, progress).await else {
             return Ok(None);
         };
