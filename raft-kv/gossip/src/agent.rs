@@ -10,11 +10,11 @@ use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep_until, timeout};
 
-use crate::socket::Socket;
+use crate::socket::{REPLY_TIMEOUT, Socket, choose};
 use crate::source::{Attempt, resolve};
 use crate::supervisor::supervise;
 use crate::swim::{Output, Swim, View};
-use crate::wire::{Answer, PART, Packet, Question, random};
+use crate::wire::{Answer, PART, Packet, Question, Wire, random};
 use crate::{Args, Report};
 
 /// How often the names of members are looked up again.
@@ -40,7 +40,12 @@ impl Gossip {
         let (resolved, addresses) = watch::channel(Addresses::new());
         let (zone, period) = (args.zone.clone().unwrap_or_default(), args.gossip_period);
         let mut tasks = JoinSet::new();
-        tasks.spawn(resolve_members(reports.clone(), socket.address, resolved));
+        tasks.spawn(resolve_members(
+            reports.clone(),
+            socket.wire.clone(),
+            socket.address,
+            resolved,
+        ));
         tasks.spawn(
             args.clone()
                 .rediscover(socket.wire.clone(), socket.address, node.clone()),
@@ -169,6 +174,7 @@ impl Agent {
 /// not delay the answers to pings.
 async fn resolve_members(
     mut reports: watch::Receiver<Report>,
+    wire: Wire,
     own: SocketAddr,
     resolved: watch::Sender<Addresses>,
 ) {
@@ -183,14 +189,31 @@ async fn resolve_members(
         let hosts = hosts_in(&reports.borrow());
         let mut addresses = resolved.borrow().clone();
         addresses.retain(|id, _| hosts.contains_key(id));
-        for (id, host) in &hosts {
+        let mut choosing = JoinSet::new();
+        for (&id, host) in &hosts {
             match resolve(host, Some(own), Attempt::Repeated).await {
-                Ok(found) => addresses.extend([(*id, found[0])]),
+                Ok(mut found) => {
+                    let first = found[0];
+                    // Only a socket at a wildcard address can send to both families.
+                    found.retain(|it| own.ip().is_unspecified() || it.is_ipv6() == first.is_ipv6());
+                    if !addresses.get(&id).is_some_and(|it| found.contains(it)) {
+                        addresses.insert(id, first);
+                    }
+                    let (wire, host) = (wire.clone(), host.clone());
+                    choosing.spawn(async move {
+                        (id, choose(&wire, &host, &found, REPLY_TIMEOUT).await)
+                    });
+                }
                 // Keep the previous address, which may still work.
                 Err(why) => tracing::debug!("{why}"),
             }
         }
         resolved.send_replace(addresses);
+        while let Some(chosen) = choosing.join_next().await {
+            if let Ok((id, Some(address))) = chosen {
+                resolved.send_if_modified(|all| all.insert(id, address) != Some(address));
+            }
+        }
         let changed = reports.wait_for(|report| hosts_in(report) != hosts);
         if let Ok(Err(_)) = timeout(RESOLVE_AGAIN, changed).await {
             return;

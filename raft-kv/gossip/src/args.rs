@@ -51,12 +51,22 @@ pub struct Args {
     /// Disable these repair steps. The leader's options apply, so give all nodes the same ones
     #[arg(long, value_name = "STEPS", value_delimiter = ',')]
     no_repair: Vec<Step>,
+
+    #[arg(skip)]
+    pub(crate) election_timeout: Duration,
 }
 
 impl Args {
     /// Whether `--discover` was given.
     pub fn discovers(&self) -> bool {
         !self.discover.is_empty()
+    }
+
+    /// Makes discovery wait longer for distant nodes: for half of this time, and at least 500 ms.
+    #[must_use]
+    pub fn election_timeout(mut self, timeout: Duration) -> Self {
+        self.election_timeout = timeout;
+        self
     }
 
     pub(crate) fn policy(&self) -> Policy {

@@ -8,12 +8,9 @@ use std::time::Duration;
 use raft_node::address::host_and_port;
 
 use crate::Error;
-use crate::socket::{ask, survey};
+use crate::socket::{REPLY_TIMEOUT, ask, choose, survey};
 use crate::source::{Attempt, Source, addresses, resolve};
 use crate::wire::{Answer, PART, Question, Wire};
-
-/// How long a node may take to answer.
-const REPLY_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// How long a node may take to create a cluster.
 const CREATE_TIMEOUT: Duration = Duration::from_secs(30);
@@ -61,7 +58,7 @@ pub struct Init {
 impl Init {
     async fn run(&self) -> Result<String, Error> {
         let wire = Wire::load(self.gossip_key_file.as_deref())?;
-        let (nodes, problems) = addresses(&self.discover, None).await;
+        let (nodes, problems) = addresses(&self.discover, &wire).await;
         if let Some(problem) = problems.into_iter().next() {
             return Err(problem);
         }
@@ -103,7 +100,7 @@ pub struct Members {
 impl Members {
     async fn run(&self) -> Result<String, Error> {
         let wire = Wire::load(self.gossip_key_file.as_deref())?;
-        let node = resolve(&self.member, None, Attempt::Only).await?[0];
+        let node = locate(&wire, &self.member, None).await?;
         let leader = match ask(&wire, node, Question::Cluster, REPLY_TIMEOUT).await {
             Some(Answer::Member { leader, .. }) => leader.filter(|_| !self.local),
             Some(_) => {
@@ -112,13 +109,20 @@ impl Members {
             None => return Err(Error::Silent(node)),
         };
         if let Some(leader) = leader
-            && let Ok(leader) = resolve(&leader, Some(node), Attempt::Only).await
-            && let Some(report) = fetch_report(&wire, leader[0]).await
+            && let Ok(leader) = locate(&wire, &leader, Some(node)).await
+            && let Some(report) = fetch_report(&wire, leader).await
         {
             return Ok(report);
         }
         fetch_report(&wire, node).await.ok_or(Error::Silent(node))
     }
+}
+
+/// Chooses an address of `host`, and prefers the address family of `like`.
+async fn locate(wire: &Wire, host: &str, like: Option<SocketAddr>) -> Result<SocketAddr, Error> {
+    let found = resolve(host, like, Attempt::Only).await?;
+    let chosen = choose(wire, host, &found, REPLY_TIMEOUT).await;
+    chosen.ok_or(Error::Silent(found[0]))
 }
 
 async fn fetch_report(wire: &Wire, node: SocketAddr) -> Option<String> {

@@ -4,7 +4,7 @@
 //! exists, so a new node waits until it finds a member, or until an operator runs `init`.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::net::{SocketAddr, TcpListener, UdpSocket};
+use std::net::{SocketAddr, TcpListener};
 use std::path::Path;
 use std::time::Duration;
 
@@ -16,11 +16,11 @@ use raft_node::{Builder, Machine, Node, Stores};
 use tokio::time::sleep;
 
 use crate::socket::{Socket, survey};
-use crate::source::{Attempt, hosts, resolve};
+use crate::source::{Attempt, hosts, is_own, resolve};
 use crate::wire::{Answer, Packet, Question, Wire, random};
 use crate::{Args, Error, Gossip};
 
-/// How long one round of discovery waits for answers.
+/// The minimum time that one round of discovery waits for answers.
 const ROUND: Duration = Duration::from_millis(500);
 
 /// The peer addresses of the members that have answered, by cluster.
@@ -116,10 +116,18 @@ impl Args {
 
     /// Runs one round of queries to the nodes listed by `--discover`.
     async fn search(&self, wire: &Wire, own: SocketAddr) -> Found {
-        let (hosts, problems) = hosts(&self.discover, Some(own), Attempt::Repeated).await;
+        let round = ROUND.max(self.election_timeout / 2);
+        let (hosts, problems) = hosts(
+            &self.discover,
+            Some(own),
+            Attempt::Repeated,
+            wire,
+            round + ROUND,
+        )
+        .await;
         let mut notes: BTreeSet<String> = problems.iter().map(Error::to_string).collect();
         let targets = hosts.values().flatten().filter(|node| **node != own);
-        let answers = survey(wire, targets.copied().collect(), ROUND).await;
+        let answers = survey(wire, targets.copied().collect(), round).await;
         let unresolved = hosts.iter().filter(|(_, nodes)| nodes.is_empty());
         let mut peers: Vec<String> = unresolved.map(|(host, _)| host.clone()).collect();
         let mut clusters = Clusters::new();
@@ -191,13 +199,6 @@ impl Prepared {
     pub fn run<M: Machine>(self, node: Node<M>) -> Gossip {
         Gossip::start(&self.args, self.socket, node)
     }
-}
-
-/// Whether `own` is a wildcard address, and `node` is a local address with the same port.
-fn is_own(node: SocketAddr, own: SocketAddr) -> bool {
-    // Binding succeeds only if the address belongs to this machine.
-    let is_local = || UdpSocket::bind((node.ip(), 0)).is_ok();
-    own.ip().is_unspecified() && node.port() == own.port() && is_local()
 }
 
 /// Opens the UDP port. If `listen` has port 0, picks a port that is free for both UDP and TCP.

@@ -5,12 +5,16 @@ use std::io;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::time::Duration;
 
+use raft_node::lookup::{race, timeout_after_lookup};
 use raft_node::transport::bind_udp;
 use tokio::net::UdpSocket;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::wire::{Answer, MAX_DATAGRAM, Packet, Question, Wire, random};
+
+/// How long a node may take to answer.
+pub(crate) const REPLY_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// The time after which an unanswered question is repeated.
 const ASK_AGAIN: Duration = Duration::from_millis(100);
@@ -106,6 +110,30 @@ pub(crate) async fn ask(
         }
     };
     timeout(patience, asking).await.ok()
+}
+
+/// Returns the first of the addresses of `host` to answer. If there is only one, it is not asked.
+pub(crate) async fn choose(
+    wire: &Wire,
+    host: &str,
+    addresses: &[SocketAddr],
+    limit: Duration,
+) -> Option<SocketAddr> {
+    if let [only] = addresses {
+        return Some(*only);
+    }
+    // A firewall may treat UDP differently, so this must not affect the choice for TCP.
+    let name = format!("udp://{host}");
+    let asking = race(&name, addresses.to_vec(), |node| {
+        let wire = wire.clone();
+        async move {
+            let answer = ask(&wire, node, Question::Cluster, Duration::MAX).await;
+            answer
+                .map(|_| node)
+                .ok_or_else(|| io::Error::other("cannot open a socket"))
+        }
+    });
+    timeout_after_lookup(&name, limit, asking).await?.ok()
 }
 
 /// Asks all nodes at once whether they belong to a cluster.

@@ -2,16 +2,18 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
-use std::net::SocketAddr;
+use std::net::{SocketAddr, UdpSocket};
 use std::path::PathBuf;
 use std::str::FromStr;
+use std::time::Duration;
 
 use raft_node::address::host_and_port;
 use raft_node::{lookup, text};
 use tokio::task::{JoinSet, spawn_blocking};
 
 use crate::Error;
-use crate::wire::read_small_file;
+use crate::socket::{REPLY_TIMEOUT, choose};
+use crate::wire::{Wire, read_small_file};
 
 /// The maximum number of nodes to ask.
 pub(crate) const MAX_ADDRESSES: usize = 128;
@@ -45,22 +47,26 @@ impl FromStr for Source {
     }
 }
 
-/// Resolves the sources, and returns the addresses and the reasons why some may be missing. `own`
-/// selects the address family, as in [`resolve`].
+/// Resolves the sources, and returns the addresses and the reasons why some may be missing.
 pub(crate) async fn addresses(
     sources: &[Source],
-    own: Option<SocketAddr>,
+    wire: &Wire,
 ) -> (BTreeSet<SocketAddr>, Vec<Error>) {
-    let (hosts, problems) = hosts(sources, own, Attempt::Only).await;
+    let (hosts, problems) = hosts(sources, None, Attempt::Only, wire, REPLY_TIMEOUT).await;
     (hosts.into_values().flatten().collect(), problems)
 }
 
 /// Resolves the sources like [`addresses`], and returns the addresses of each `HOST:PORT`. A name
 /// that cannot be resolved has none.
+///
+/// Each address counts as a node, so a name yields only one family: that in which another node
+/// answers within `limit`, or else the one that [`resolve`] prefers.
 pub(crate) async fn hosts(
     sources: &[Source],
     own: Option<SocketAddr>,
     attempt: Attempt,
+    wire: &Wire,
+    limit: Duration,
 ) -> (BTreeMap<String, Vec<SocketAddr>>, Vec<Error>) {
     let (mut hosts, mut problems) = (Vec::new(), Vec::new());
     for source in sources {
@@ -75,7 +81,14 @@ pub(crate) async fn hosts(
     let mut lookups = JoinSet::new();
     let named = hosts.len();
     for host in hosts.into_iter().take(MAX_ADDRESSES) {
-        lookups.spawn(async move { (resolve(&host, own, attempt).await, host) });
+        let wire = wire.clone();
+        lookups.spawn(async move {
+            let mut found = resolve(&host, own, attempt).await;
+            if let Ok(found) = &mut found {
+                keep_one_family(found, &host, own, &wire, limit).await;
+            }
+            (found, host)
+        });
     }
     let (mut found, mut count) = (BTreeMap::new(), 0);
     for (lookup, host) in lookups.join_all().await {
@@ -94,6 +107,29 @@ pub(crate) async fn hosts(
     (found, problems)
 }
 
+async fn keep_one_family(
+    found: &mut Vec<SocketAddr>,
+    host: &str,
+    own: Option<SocketAddr>,
+    wire: &Wire,
+    limit: Duration,
+) {
+    let mut others = found.clone();
+    others.retain(|node| !own.is_some_and(|own| *node == own || is_own(*node, own)));
+    let mut chosen = found[0];
+    if others.iter().any(SocketAddr::is_ipv4) && others.iter().any(SocketAddr::is_ipv6) {
+        chosen = choose(wire, host, &others, limit).await.unwrap_or(chosen);
+    }
+    found.retain(|node| node.is_ipv6() == chosen.is_ipv6());
+}
+
+/// Whether `own` is a wildcard address, and `node` is a local address with the same port.
+pub(crate) fn is_own(node: SocketAddr, own: SocketAddr) -> bool {
+    // Binding succeeds only if the address belongs to this machine.
+    let is_local = || UdpSocket::bind((node.ip(), 0)).is_ok();
+    own.ip().is_unspecified() && node.port() == own.port() && is_local()
+}
+
 async fn read_hosts(path: PathBuf) -> Result<Vec<String>, Error> {
     let file = path.clone();
     let bytes = spawn_blocking(move || read_small_file(&file)).await;
@@ -108,8 +144,8 @@ fn parse_hosts(file: &str) -> Result<Vec<String>, String> {
     hosts.collect()
 }
 
-/// Looks up `HOST:PORT`, and returns at least one address. If the name has both IPv4 and IPv6
-/// addresses, returns those in the address family of `own`, or IPv4 if `own` is `None`.
+/// Looks up `HOST:PORT`, and returns at least one address. Those in the address family of `own`
+/// come first, or IPv4 addresses if `own` is `None`.
 pub(crate) async fn resolve(
     host: &str,
     own: Option<SocketAddr>,
@@ -120,13 +156,10 @@ pub(crate) async fn resolve(
         Attempt::Only => lookup::resolve(host).await,
         Attempt::Repeated => lookup::try_resolve(host).await,
     };
-    let found = found.map_err(failed)?.into_iter();
+    let mut found = found.map_err(failed)?;
     let wants_ipv6 = own.is_some_and(|own| own.is_ipv6());
-    let (preferred, others): (Vec<_>, Vec<_>) =
-        found.partition(|found| found.is_ipv6() == wants_ipv6);
-    let usable = [preferred, others]
-        .into_iter()
-        .find(|found| !found.is_empty());
+    found.sort_by_key(|found| found.is_ipv6() != wants_ipv6);
+    let usable = Some(found).filter(|found| !found.is_empty());
     usable.ok_or_else(|| failed(io::Error::other("it has no address")))
 }
 
