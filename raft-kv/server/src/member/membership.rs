@@ -269,7 +269,14 @@ pub async fn announce(
     urls.truncate(1);
     let reserved = node.reserve(first_address(&urls), promotion).await;
     let id = reserved.map_err(|error| if_impossible(error, urls_exist))?;
-    peer_urls::set_own(member, id, &urls[0]).await?;
+    // Without a record, each member assumes its own scheme. Writing one doubles the round trips,
+    // which between distant members would outlast the five seconds that `etcdctl` waits.
+    let is_secure = |url: &String| url.starts_with("https://");
+    let listed = members(member).await?;
+    let mut known = listed.iter().flat_map(|it| &it.peer_ur_ls);
+    if known.any(|url| is_secure(url) != is_secure(&urls[0])) {
+        peer_urls::set_own(member, id, &urls[0]).await?;
+    }
     Ok(pb::Member {
         id,
         peer_ur_ls: urls,
