@@ -7,23 +7,22 @@
 use std::collections::BTreeSet;
 use std::fs::{self, File};
 use std::io::{self, Write};
-use std::net::{TcpStream, ToSocketAddrs};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use raft_kv_server::formats::member_directory;
 use raft_kv_server::server::{Settings, has_member, stored_members};
+use raft_node::lookup::{connect_timeout, race, resolve, timeout_after_lookup};
 use raft_node::store::layout;
 use raft_node::transport::bind_tcp;
+use tokio::net::TcpStream;
+use tokio::runtime::Builder;
 
 use crate::backup::{self, RestoreOptions};
 use crate::exchange::{FORCE, sync};
 
 /// A file that exists if the previous start had the flag. It lists the former peers.
 pub(crate) const MARKER: &str = "force-new-cluster.txt";
-
-/// How long a former peer may take to accept a connection.
-const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Why `--force-new-cluster` has failed.
 #[derive(Debug, thiserror::Error)]
@@ -75,7 +74,12 @@ pub(crate) fn prepare(settings: &Settings, is_forced: bool) -> Result<Vec<String
     })?;
     // The options may name a member that has joined or moved while this one was down.
     let others: BTreeSet<&String> = peers.iter().chain(listed_peers(settings)).collect();
-    if let Some(peer) = others.into_iter().find(|peer| is_listening(peer)) {
+    // A signal may shut the program's runtime down while this thread is still connecting.
+    let runtime = Builder::new_current_thread().enable_all().build();
+    let runtime = runtime.map_err(failed)?;
+    let timeout = connect_timeout(settings.election_timeout());
+    let is_running = |peer: &&String| runtime.block_on(is_listening(peer, timeout));
+    if let Some(peer) = others.into_iter().find(is_running) {
         return Err(ForceError::PeerRuns(peer.clone()));
     }
     tracing::info!("copying the data for a new cluster");
@@ -140,7 +144,14 @@ fn listed_peers(settings: &Settings) -> &[String] {
     }
 }
 
-fn is_listening(address: &str) -> bool {
-    let mut resolved = address.to_socket_addrs().into_iter().flatten();
-    resolved.any(|address| TcpStream::connect_timeout(&address, CONNECT_TIMEOUT).is_ok())
+async fn is_listening(address: &str, timeout: Duration) -> bool {
+    // Wait for the name however long it takes: a slow name server must not hide a running member.
+    let Ok(found) = resolve(address).await else {
+        return false;
+    };
+    let connecting = race(address, found, TcpStream::connect);
+    matches!(
+        timeout_after_lookup(address, timeout, connecting).await,
+        Some(Ok(_))
+    )
 }

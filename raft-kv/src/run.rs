@@ -16,6 +16,7 @@ use raft_kv_server::server::join::{NotAMember, resolve_join};
 use raft_kv_server::server::runtime::attach;
 use raft_kv_server::server::{ServeOptions, Server, Settings, StartError, Startup, has_member};
 use raft_node::Builder;
+use raft_node::lookup::connect_timeout;
 
 use crate::address::Resolved;
 use crate::force::{self, ForceError};
@@ -47,7 +48,7 @@ impl Plan {
         let mut serve = ServeOptions::default();
         serve.listeners = listener.map(|listener| vec![listener]);
         serve.uses_member_directory = true;
-        serve.api.election_timeout = settings.heartbeat.saturating_mul(10);
+        serve.api.election_timeout = settings.election_timeout();
         // Stopping must not cut off a request that could still succeed.
         serve.limits.last_calls = serve.api.request_timeout();
         Plan {
@@ -228,7 +229,8 @@ async fn start(plan: Plan) -> Result<(Server, Option<Gossip>, Settings), RunErro
     let listeners = plan.settings.clients.len() + serve.metrics.len() + sockets;
     serve.limits.connections = system::connections_for_each(listeners);
     add_tls(&mut serve, &plan.tls, clients, peers);
-    let peers = Peers::new(peers.clone(), plan.peers);
+    let election_timeout = plan.settings.election_timeout();
+    let peers = Peers::new(peers.clone(), plan.peers, connect_timeout(election_timeout));
     // Binding may look up names, which must not delay a signal.
     let binding = tokio::task::spawn_blocking(move || Startup::bind(plan.settings, serve));
     let mut startup = binding
@@ -255,6 +257,7 @@ async fn start(plan: Plan) -> Result<(Server, Option<Gossip>, Settings), RunErro
     }
     let mut prepared = None;
     if let Some(gossip) = plan.gossip {
+        let gossip = gossip.election_timeout(election_timeout);
         let discovery = attach(gossip.discover(&directory, &startup.settings.peers));
         prepared = Some(discovery.await.map_err(StartError::System)??);
     }

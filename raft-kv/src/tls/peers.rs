@@ -14,21 +14,21 @@ use raft_node::tls::{self, Tls};
 use raft_node::transport::{Tcp, Transport};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::task::JoinSet;
-use tokio::time::timeout;
+use tokio::time::{sleep, timeout};
 
 use super::connections::boxed;
 use super::sockets::Sockets;
 use super::{Connections, Stream};
 
-/// How long a connection to an `http` URL may take to show whether it uses TLS.
+/// The minimum time that a connection to an `http` URL gets to show whether it uses TLS.
 const FIRST_BYTES_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The maximum number of such connections. Further ones wait in the socket's queue.
 const MAX_OPENING: usize = 256;
 
-/// How long to try a member's own address if it has an updated one. A node allows two seconds for
-/// both.
-const OWN_ADDRESS_TIMEOUT: Duration = Duration::from_secs(1);
+/// How long to try a member's own address before its updated one is tried too. A node allows at
+/// least two seconds for both.
+const OWN_ADDRESS_HEAD_START: Duration = Duration::from_secs(1);
 
 type Accepted = io::Result<(Box<dyn Stream>, String)>;
 type UpdatedAddresses = Box<dyn Fn(&str) -> Option<String> + Send + Sync>;
@@ -49,6 +49,7 @@ pub(crate) struct PeerAddresses {
 pub(crate) struct Peers {
     connections: Connections,
     addresses: Arc<PeerAddresses>,
+    first_bytes_timeout: Duration,
     updated: Arc<OnceLock<UpdatedAddresses>>,
     /// Whether the node's own address, which it advertises, accepts both TLS and plain text.
     has_both: Arc<OnceLock<bool>>,
@@ -62,10 +63,16 @@ pub(crate) struct Listener {
 }
 
 impl Peers {
-    pub(crate) fn new(connections: Connections, addresses: PeerAddresses) -> Self {
+    pub(crate) fn new(
+        connections: Connections,
+        addresses: PeerAddresses,
+        timeout: Duration,
+    ) -> Self {
+        let tls = connections.tls.map(|tls| tls.handshake_timeout(timeout));
         Peers {
-            connections,
+            connections: Connections { tls },
             addresses: Arc::new(addresses),
+            first_bytes_timeout: timeout.max(FIRST_BYTES_TIMEOUT),
             updated: Arc::default(),
             has_both: Arc::default(),
         }
@@ -88,8 +95,9 @@ impl Peers {
     }
 }
 
-async fn admit_either(connections: Connections, (stream, from): (TcpStream, String)) -> Accepted {
-    if connections.tls.is_some() && timeout(FIRST_BYTES_TIMEOUT, begins_with_tls(&stream)).await?? {
+async fn admit_either(peers: Peers, (stream, from): (TcpStream, String)) -> Accepted {
+    let (connections, limit) = (peers.connections, peers.first_bytes_timeout);
+    if connections.tls.is_some() && timeout(limit, begins_with_tls(&stream)).await?? {
         return Ok((connections.admit(stream).await?, from));
     }
     Ok(boxed((stream, from)))
@@ -139,7 +147,7 @@ impl Transport for Peers {
             tokio::select! {
                 accepted = with_tls => return accepted.map(boxed),
                 accepted = sockets.accept(plain), if has_room => {
-                    opening.spawn(admit_either(self.connections.clone(), accepted?));
+                    opening.spawn(admit_either(self.clone(), accepted?));
                 }
                 Some(ended) = opening.join_next() => {
                     if let Ok(Ok(admitted)) = ended {
@@ -154,14 +162,21 @@ impl Transport for Peers {
         let Some(updated) = self.updated.get().and_then(|updated| updated(address)) else {
             return self.connect_at(address).await;
         };
-        let own = timeout(OWN_ADDRESS_TIMEOUT, self.connect_at(address)).await;
-        match own.unwrap_or_else(|elapsed| Err(elapsed.into())) {
+        let mut own = Box::pin(self.connect_at(address));
+        let mut updated = Box::pin(self.connect_at(&updated));
+        let delayed = async {
+            sleep(OWN_ADDRESS_HEAD_START).await;
+            updated.as_mut().await
+        };
+        let (first, other) = tokio::select! {
+            first = &mut own => (first, updated),
+            first = delayed => (first, own),
+        };
+        match first {
             Ok(stream) => Ok(stream),
             // A refusal tells the node that the member has died, so both addresses must refuse.
-            Err(error) if error.kind() == ErrorKind::ConnectionRefused => {
-                self.connect_at(&updated).await
-            }
-            Err(error) => self.connect_at(&updated).await.or(Err(error)),
+            Err(error) if error.kind() == ErrorKind::ConnectionRefused => other.await,
+            Err(error) => other.await.or(Err(error)),
         }
     }
 }

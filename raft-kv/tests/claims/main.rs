@@ -8,6 +8,7 @@ mod certificates;
 mod connections;
 mod damage;
 mod directory;
+mod distance;
 mod fixed_settings;
 mod identity;
 mod inputs;
@@ -21,6 +22,8 @@ mod peer_urls;
 mod permissions;
 mod reference;
 mod restarts;
+#[cfg(target_os = "linux")]
+mod silent_addresses;
 #[cfg(target_os = "linux")]
 mod slow_lookups;
 mod snapshots;

@@ -8,18 +8,18 @@ use hyper::header::HOST;
 use hyper::{Request, StatusCode};
 use hyper_util::rt::TokioIo;
 use raft_node::address::host_and_port;
-use raft_node::lookup::timeout_after_lookup;
+use raft_node::lookup::{connect_timeout, timeout_after_lookup};
 use raft_node::transport::Transport;
 use serde::Deserialize;
 use tokio::io::{AsyncRead, AsyncWrite};
-use tokio::time::{sleep, timeout};
+use tokio::time::sleep;
 
 use super::{Settings, has_member, stored_members};
 
-/// How long a member that restarts waits for the member that it once joined.
+/// The minimum time that a restarting member waits for the member that it once joined.
 const RESTART_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// How long a member may take to answer.
+/// The minimum time that a member gets to answer.
 const TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The maximum size of an answer, in bytes.
@@ -79,16 +79,17 @@ pub async fn resolve_join(
     client: &str,
     settings: &mut Settings,
 ) -> Result<(), NotAMember> {
+    let limit = TIMEOUT.max(connect_timeout(settings.election_timeout()));
     if !has_member(&settings.directory) {
-        settings.join = peers_through(transport, client).await?;
+        settings.join = keep_asking(transport, client, limit).await?;
         return Ok(());
     }
     let mut own = settings.clients.iter().chain(&settings.client_urls);
     if own.any(|own| host_and_port(own).is_ok_and(|own| own == client)) {
         return Ok(());
     }
-    let asking = timeout_after_lookup(client, RESTART_TIMEOUT, ask(transport, client));
-    if let Some(Ok(Ok(peers))) = asking.await {
+    let restart_limit = RESTART_TIMEOUT.max(settings.election_timeout()).min(limit);
+    if let Ok(Ok(peers)) = ask(transport, client, restart_limit).await {
         settings.join = peers;
     } else if stored_members(&settings.directory)
         .is_ok_and(|(own, all)| own.cluster == own.incarnation && all.len() <= 1)
@@ -98,7 +99,7 @@ pub async fn resolve_join(
              remove --join. To join the member at {client}, use an empty directory",
             settings.directory.display()
         );
-        settings.join = peers_through(transport, client).await?;
+        settings.join = keep_asking(transport, client, limit).await?;
     }
     Ok(())
 }
@@ -113,9 +114,17 @@ pub async fn peers_through(
     transport: &impl Transport,
     client: &str,
 ) -> Result<Vec<String>, NotAMember> {
+    keep_asking(transport, client, TIMEOUT).await
+}
+
+async fn keep_asking(
+    transport: &impl Transport,
+    client: &str,
+    limit: Duration,
+) -> Result<Vec<String>, NotAMember> {
     let mut has_reported = false;
     loop {
-        let why = match ask(transport, client).await? {
+        let why = match ask(transport, client, limit).await? {
             Ok(peers) => return Ok(peers),
             Err(why) => why,
         };
@@ -131,20 +140,19 @@ pub async fn peers_through(
 async fn ask(
     transport: &impl Transport,
     client: &str,
+    limit: Duration,
 ) -> Result<Result<Vec<String>, Unavailable>, NotAMember> {
-    let why = match timeout_after_lookup(client, TIMEOUT, transport.connect(client)).await {
-        Some(Ok(stream)) => match timeout(TIMEOUT, list(stream, client)).await {
-            // A starting member may answer before it has published its name.
-            Ok(Ok(peers)) if peers.is_empty() => Unavailable::Starting,
-            Ok(Ok(peers)) => return Ok(Ok(peers)),
-            Ok(Err(cause)) => {
-                let address = client.to_owned();
-                return Err(NotAMember { address, cause });
-            }
-            // A member accepts connections before it can answer.
-            Err(_) => Unavailable::Silent,
-        },
+    let asking = async { Ok(list(transport.connect(client).await?, client).await) };
+    let why = match timeout_after_lookup(client, limit, asking).await {
+        // A starting member may answer before it has published its name.
+        Some(Ok(Ok(peers))) if peers.is_empty() => Unavailable::Starting,
+        Some(Ok(Ok(peers))) => return Ok(Ok(peers)),
+        Some(Ok(Err(cause))) => {
+            let address = client.to_owned();
+            return Err(NotAMember { address, cause });
+        }
         Some(Err(error)) => Unavailable::Unreachable(error),
+        // A member accepts connections before it can answer.
         None => Unavailable::Silent,
     };
     Ok(Err(why))

@@ -69,6 +69,11 @@ impl Settings {
         }
     }
 
+    /// The election timeout, which is ten heartbeats.
+    pub fn election_timeout(&self) -> Duration {
+        self.heartbeat.saturating_mul(10)
+    }
+
     /// Opens the ports of [`clients`](Settings::clients).
     pub fn listen_for_clients(&self) -> Result<Vec<TcpListener>, String> {
         ports::bind(ports::CLIENTS, &self.clients).map_err(|error| error.to_string())
