@@ -1,6 +1,6 @@
 //! Cuts and splices logs that the student's code has written.
 
-use ch12_write_ahead_log::small::log::End;
+use ch12_write_ahead_log::small::log::{End, scan};
 use ex12_write_ahead_log::chain::{scan_linked, seal_linked};
 
 const PAYLOADS: [&str; 4] = ["checkpoint", "add 5", "add 7", "add 9"];
@@ -40,6 +40,17 @@ fn an_intact_or_torn_log_is_read_as_before() {
     for cut in last + 1..log.len() {
         expect(&log[..cut], 3, End::Torn(last), "The last write is torn.");
     }
+    let (sealed, end) = scan(&log);
+    assert!(
+        sealed.len() == 4 && end == End::Clean,
+        "In your log of four records, `log::scan` finds {} records and {end:?}. Keep the format of \
+         `record::seal`.",
+        sealed.len()
+    );
+    let (mut changed, second) = (log, records[0].len());
+    changed[second] ^= 1;
+    let case = "A byte of the second record has changed.";
+    expect(&changed, 1, End::Damaged(second), case);
 }
 
 #[test]

@@ -47,8 +47,7 @@ fn a_request_that_arrives_during_a_sync_waits_for_the_next_one() {
         answered == [1],
         "Request 1 was being written when requests 2 and 3 arrived. The sync has succeeded, and \
          end_sync(true) returns {answered:?}. Only request 1 is on the disk: whatever arrived later \
-         was not part of that sync. If the power fails now, its client has an answer, and the \
-         request is gone."
+         was not part of that sync. If the power fails now, requests 2 and 3 are gone."
     );
     let written = sorted(node.begin_sync());
     assert!(
@@ -67,7 +66,11 @@ fn a_request_that_arrives_during_a_sync_waits_for_the_next_one() {
 fn after_a_failed_sync_nobody_is_answered() {
     let mut node = Requests::default();
     node.arrive(1);
-    node.begin_sync();
+    let written = node.begin_sync();
+    assert!(
+        written == [1],
+        "Request 1 is waiting, and no sync has failed yet. begin_sync() returns {written:?}."
+    );
     let answered = node.end_sync(false);
     assert!(
         answered == NOBODY,

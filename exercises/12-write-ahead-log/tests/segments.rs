@@ -42,6 +42,10 @@ fn no_entry_is_deleted_that_a_restart_needs() {
             );
         }
     }
+    assert!(
+        !to_delete(&segments(), &[durable(35)]).is_empty(),
+        "{LOG} The snapshot contains the entries up to 35, but you delete no file at all."
+    );
 }
 
 #[test]
@@ -59,6 +63,11 @@ fn a_snapshot_counts_when_it_is_durable() {
              snapshot does not exist, and the node starts from the snapshot up to entry 20. It \
              then needs entry 21."
         );
+        assert!(
+            !deleted.is_empty(),
+            "{LOG} The snapshots are {snapshots:?}. You delete no file, but the durable snapshot \
+             still counts while the next one is being written."
+        );
     }
     let deleted = to_delete(&segments(), &[]);
     assert!(
@@ -71,6 +80,11 @@ fn a_snapshot_counts_when_it_is_durable() {
 #[test]
 fn a_crash_between_two_deletions_leaves_no_gap() {
     let deleted = to_delete(&segments(), &[durable(30)]);
+    assert!(
+        deleted.len() >= 2,
+        "{LOG} The snapshot contains the entries up to 30. You delete only the files {deleted:?}, \
+         so there is no order to check."
+    );
     for done in 0..deleted.len() {
         let left = segments().into_iter().map(|segment| segment.number);
         let left: Vec<u64> = left
@@ -95,8 +109,21 @@ fn all_other_files_are_deleted() {
         assert!(
             deleted == expected,
             "{LOG} The snapshot contains the entries up to {index}. You delete the files \
-             {deleted:?}, but {expected:?} are not needed any more. A snapshot knows the index and \
-             the term of its last entry, so the entry itself is not needed in the log."
+             {deleted:?}, but should delete {expected:?}. A snapshot knows the index and the \
+             term of its last entry, so the entry itself is not needed in the log."
+        );
+    }
+    let uneven = [(7, 31), (8, 34), (9, 60), (10, 90)];
+    let uneven = uneven.map(|(number, first)| Segment { number, first });
+    for indexes in [&[75][..], &[40, 75], &[75, 40]] {
+        let snapshots: Vec<_> = indexes.iter().copied().map(durable).collect();
+        let mut deleted = to_delete(&uneven, &snapshots);
+        deleted.sort_unstable();
+        assert!(
+            deleted == [7, 8],
+            "Files 7 to 10 begin with the entries 31, 34, 60 and 90. The durable snapshots have the \
+             indexes {indexes:?}. You delete the files {deleted:?}, but should delete 7 and 8. The \
+             node starts from the snapshot with the highest index."
         );
     }
 }

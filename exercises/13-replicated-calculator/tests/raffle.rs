@@ -1,4 +1,7 @@
 //! Applies the same commands to several copies of the student's raffle.
+//!
+//! The messages leave out what depends on chance, because the grader recognizes a misconception by
+//! its messages.
 
 use std::collections::BTreeMap;
 
@@ -7,6 +10,8 @@ use raft_node::StateMachine;
 
 /// Enough guests that two nodes agree by chance only once in billions of runs.
 const GUESTS: usize = 20;
+
+const THREE_GUESTS: [&str; 3] = ["Ann", "Bob", "Eve"];
 
 fn enter(raffle: &mut Raffle, name: &str) {
     let winner: Option<String> = raffle.apply(Command::Enter(name.to_owned()));
@@ -25,17 +30,22 @@ fn names() -> Vec<String> {
 #[test]
 fn every_guest_wins_once() {
     let mut raffle = Raffle::default();
-    for name in ["Ann", "Bob", "Eve"] {
+    for name in THREE_GUESTS {
         enter(&mut raffle, name);
     }
-    let drawn = [(); 4].map(|()| raffle.apply(Command::draw()));
-    let mut sorted = drawn.clone();
-    sorted.sort();
-    let all = ["Ann", "Bob", "Eve"].map(|name| Some(name.to_owned()));
+    let drawn: [Option<String>; 4] = [(); 4].map(|()| raffle.apply(Command::draw()));
+    let won: Vec<_> = (1..=4).filter(|draw| drawn[draw - 1].is_some()).collect();
     assert!(
-        sorted[0].is_none() && sorted[1..] == all && drawn[3].is_none(),
-        "Ann, Bob and Eve were in the raffle. Four draws returned {drawn:?}. The winner leaves the \
-         raffle, and the fourth time it is empty."
+        won == [1, 2, 3],
+        "Ann, Bob and Eve were in the raffle. Of four draws, these had a winner: {won:?}. The \
+         winner leaves the raffle, and the fourth time it is empty."
+    );
+    let mut winners: Vec<_> = drawn.into_iter().flatten().collect();
+    winners.sort();
+    assert!(
+        winners == THREE_GUESTS,
+        "Ann, Bob and Eve were in the raffle, and each should win once. Your winners, in \
+         alphabetical order, are {winners:?}."
     );
 }
 
@@ -53,32 +63,47 @@ fn wins(entries: &[&str]) -> BTreeMap<String, u32> {
     wins
 }
 
-#[test]
-fn every_guest_can_win_first() {
-    let wins = wins(&["Ann", "Bob", "Eve"]);
+/// Checks that each of [`THREE_GUESTS`] wins about a third of the first draws.
+fn expect_equal_chances(case: &str, entries: &[&str], why: &str) {
+    let wins = wins(entries);
     // With equal chances, the probability that a guest wins fewer than 60 of 400 draws is below 1
     // in 10^15.
-    let is_fair = wins.len() == 3 && wins.values().all(|count| *count >= 60);
+    let describe = |name: &str| match wins.get(name) {
+        None => Some(format!("{name} won none")),
+        Some(..60) => Some(format!("{name} won fewer than 60")),
+        Some(_) => None,
+    };
+    let unlucky: Vec<_> = THREE_GUESTS.into_iter().filter_map(describe).collect();
     assert!(
-        is_fair,
-        "Ann, Bob and Eve took part in 400 raffles. These are their wins: {wins:?}. All of them \
-         should have the same chance. A state machine must not create a random number, but it may \
-         use one. The command can carry a random number."
+        unlucky.is_empty(),
+        "{case} Of 400 raffles, {}. Each guest should win about a third. {why}",
+        unlucky.join(", and ")
+    );
+    assert!(
+        wins.len() == THREE_GUESTS.len(),
+        "{case} In some of 400 raffles, none of them won the first draw."
     );
 }
 
 #[test]
+fn every_guest_can_win_first() {
+    let why = "A state machine must not create a random number, but it may use one. The command \
+               can carry a random number.";
+    expect_equal_chances("Ann, Bob and Eve entered once each.", &THREE_GUESTS, why);
+}
+
+#[test]
 fn entering_again_does_not_change_the_chances() {
-    let mut entries = vec!["Ann"; 9];
-    entries.push("Bob");
-    let wins = wins(&entries);
-    let bob = wins.get("Bob").copied().unwrap_or_default();
-    assert!(
-        bob >= 120,
-        "Ann entered nine times, and Bob once. Of 400 raffles, Bob won {bob}. He should win about \
-         200. A client that gets no answer repeats its request, and that must not change the \
-         chances."
-    );
+    let why = "A client that gets no answer repeats its request, and that must not change the \
+               chances.";
+    for (order, mut entries) in [
+        ("one after the other", [["Ann"; 9], ["Eve"; 9]].concat()),
+        ("taking turns", ["Ann", "Eve"].repeat(9)),
+    ] {
+        entries.push("Bob");
+        let case = format!("Ann and Eve entered nine times each, {order}, and Bob once.");
+        expect_equal_chances(&case, &entries, why);
+    }
 }
 
 #[test]
@@ -89,18 +114,25 @@ fn all_nodes_have_the_same_winners() {
             enter(node, &name);
         }
     }
-    for draw in 1..=GUESTS {
-        let command = Command::draw();
-        let winners = nodes.each_mut().map(|node| node.apply(command.clone()));
-        let [one, two, three]: &[Option<String>; 3] = &winners;
-        assert!(
-            one == two && two == three,
-            "{GUESTS} guests are in the raffle. In draw {draw}, the three nodes have these \
-             winners: {winners:?}. apply() runs on every node, so a random number, the clock or a \
-             file gives each node a different result. A HashSet iterates in a different order on \
-             each node, and so does a HashMap."
-        );
-    }
+    let draws = [(); GUESTS].map(|()| Command::draw());
+    let winners = |mut node: Raffle| -> [Option<String>; GUESTS] {
+        draws.clone().map(|draw| node.apply(draw))
+    };
+    // A clone of a hash table keeps its order, which tells the two mistakes apart.
+    let of_clone = winners(nodes[0].clone());
+    let [one, two, three] = nodes.map(winners);
+    assert!(
+        one == of_clone,
+        "A raffle with {GUESTS} guests and its clone apply the same draws, and have different \
+         winners. apply() runs on every node, so it must not depend on a new random number, the \
+         clock or a file."
+    );
+    assert!(
+        one == two && two == three,
+        "Three nodes enter the same {GUESTS} guests and apply the same draws, but have different \
+         winners. A clone of a node agrees with it, so look for what differs between their states. \
+         A HashSet iterates in a different order on each node, and so does a HashMap."
+    );
 }
 
 #[test]
@@ -109,7 +141,7 @@ fn a_node_from_a_snapshot_has_the_same_winners() {
     for name in names() {
         enter(&mut node, &name);
     }
-    for draw in 1..=GUESTS {
+    for _ in 0..GUESTS {
         let snapshot = serde_json::to_vec(&node).expect("a raffle can be serialized");
         let mut started: Raffle = match serde_json::from_slice(&snapshot) {
             Ok(raffle) => raffle,
@@ -118,11 +150,12 @@ fn a_node_from_a_snapshot_has_the_same_winners() {
         let command = Command::draw();
         let winner: Option<String> = node.apply(command.clone());
         let other: Option<String> = started.apply(command);
+        let found = if other.is_some() { "a different" } else { "no" };
         assert!(
             winner == other,
-            "In draw {draw}, a node that was running has the winner {winner:?}. A node that has \
-             just started from a snapshot has {other:?}. Everything that decides who wins must be \
-             in the snapshot, or be rebuilt from it."
+            "A node applies a draw. A node that has just started from its snapshot applies the \
+             same draw, and has {found} winner. Everything that decides who wins must be in the \
+             snapshot, or be rebuilt from it."
         );
     }
 }

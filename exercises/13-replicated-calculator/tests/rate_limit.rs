@@ -33,8 +33,8 @@ fn the_eleventh_change_is_refused() {
     let answer = add(&mut machine, 1000, 1);
     assert!(
         matches!(answer, Ok(11)),
-        "Much later, you answer {answer:?} to \"add 1\". The refused command must not have \
-         reached the calculator, so the value is 11."
+        "Much later, you answer {answer:?} to \"add 1\". There is room again, and a refused \
+         command does not change the value, so the answer should be 11."
     );
 }
 
@@ -89,6 +89,17 @@ fn a_slow_clock_does_not_open_a_gap() {
          {count} with the time 1001. It should be 9 and 0. The times come from different clocks, \
          so count the nine from the latest time so far."
     );
+    let mut machine = Limited::default();
+    accepted(&mut machine, 100, 1);
+    let _ = add(&mut machine, 1000, i64::MAX);
+    accepted(&mut machine, 900, 20);
+    let count = accepted(&mut machine, 1001, 10);
+    assert!(
+        count == 0,
+        "A command with the time 1000 overflows, and then commands with the time 900 fill the \
+         window. You accept {count} more with the time 1001, instead of 0. The latest time so far \
+         is that of any command in the log, even a refused one."
+    );
 }
 
 #[test]
@@ -104,7 +115,12 @@ fn a_node_that_starts_from_a_snapshot_refuses_the_same() {
             count == expected,
             "Of five commands with the time {time}, one node accepts {expected}, and a node that \
              started from its snapshot accepts {count}. Whatever decides a later result is part \
-             of the state. The snapshot was {snapshot}."
+             of the state."
         );
     }
+    let count = accepted(&mut Limited::default(), 1000, 20);
+    assert!(
+        (1..20).contains(&count),
+        "You accept {count} of 20 commands in one second, so the nodes have no limit to agree on."
+    );
 }
