@@ -73,6 +73,18 @@ fn first_difference(
     })
 }
 
+/// Deleting nothing changes no read either, so the claims about reads also require some deletions.
+fn expect_deletions() {
+    let changes = history(0, 4);
+    let deleted = to_delete(&changes, 5);
+    assert!(
+        deleted.iter().filter(|it| (2..5).contains(*it)).count() >= 2,
+        "The full history is: {}. After a compaction at revision 5, you delete the revisions \
+         {deleted:?}, but no read needs 2, 3 or 4.",
+        describe(&changes)
+    );
+}
+
 #[test]
 fn the_newest_state_stays() {
     for changes in histories() {
@@ -87,6 +99,7 @@ fn the_newest_state_stays() {
             );
         }
     }
+    expect_deletions();
 }
 
 #[test]
@@ -105,6 +118,7 @@ fn later_revisions_can_be_read() {
             }
         }
     }
+    expect_deletions();
 }
 
 #[test]
@@ -115,11 +129,15 @@ fn no_change_stays_that_is_not_needed() {
             for change in changes.iter().filter(|it| !deleted.contains(&it.revision)) {
                 let mut more = deleted.clone();
                 more.push(change.revision);
+                let why = match change.value {
+                    Some(_) => "A later change of its key hides it.",
+                    None => "A deletion is not needed once the key has no older changes.",
+                };
                 assert!(
                     first_difference(&changes, &more, at).is_some(),
                     "The full history is: {}. After a compaction at revision {at}, you delete the \
                      revisions {deleted:?}. Revision {} could go too: no read from {at} on needs \
-                     it. A deletion is not needed once the key has no older changes.",
+                     it. {why}",
                     describe(&changes),
                     change.revision
                 );
@@ -136,15 +154,21 @@ fn it_can_stop_at_any_time() {
             for done in 0..deleted.len() {
                 let difference = first_difference(&changes, &deleted[..done], at);
                 if let Some((revision, key, before, after)) = difference {
+                    let why = if after.is_some() {
+                        "An older change has come back, because the one that hid it was deleted \
+                         first."
+                    } else {
+                        "The change that this read needs is gone."
+                    };
                     panic!(
                         "The full history is: {}. After a compaction at revision {at}, you delete \
                          the revisions {deleted:?}, in this order. After {done} of them, `{key}` \
-                         at revision {revision} is {after:?}, and not {before:?}. An older change \
-                         has come back, because the one that hid it was deleted first.",
+                         at revision {revision} is {after:?}, and not {before:?}. {why}",
                         describe(&changes)
                     );
                 }
             }
         }
     }
+    expect_deletions();
 }

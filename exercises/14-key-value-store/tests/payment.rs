@@ -22,17 +22,22 @@ fn balances(store: &Store) -> Vec<i64> {
     accounts.iter().map(balance).collect()
 }
 
+fn count_call(calls: &mut i64) {
+    *calls += 1;
+    assert!(
+        *calls <= 50,
+        "You are still trying after 50 transactions. After a failed comparison, read the accounts \
+         again."
+    );
+}
+
 /// Ann pays 3 to Bob. Another program sets the balances in `meanwhile` just before the first write.
 fn check(meanwhile: &Balances, expected: (bool, [i64; 3]), why: &str) {
     let mut store = Store::default();
     set(&mut store, &[("Ann", 10), ("Bob", 10), ("Eve", 10)]);
     let (mut pending, mut calls) = (meanwhile, 0);
     let mut run = |txn: Txn| {
-        calls += 1;
-        assert!(
-            calls <= 50,
-            "You keep trying. After a failed comparison, read the accounts again."
-        );
+        count_call(&mut calls);
         if txn
             .success
             .iter()
@@ -58,6 +63,36 @@ fn check(meanwhile: &Balances, expected: (bool, [i64; 3]), why: &str) {
     );
 }
 
+/// Ann pays 3 to Bob. Before each of the first few calls, Eve pays 1 to the account at `position`.
+fn check_busy_account(name: &'static str, position: usize) {
+    for busy_calls in 1..=10 {
+        let mut store = Store::default();
+        set(&mut store, &[("Ann", 10), ("Bob", 10), ("Eve", 10)]);
+        let (mut expected, mut calls) = (vec![7, 13, 10], 0);
+        let mut run = |txn: Txn| {
+            count_call(&mut calls);
+            if calls <= busy_calls {
+                let now = balances(&store);
+                set(
+                    &mut store,
+                    &[(name, now[position] + 1), ("Eve", now[2] - 1)],
+                );
+                expected[position] += 1;
+                expected[2] -= 1;
+            }
+            store.apply(txn)
+        };
+        let has_paid: bool = pay(&mut run, "Ann", "Bob", 3);
+        let (found, expected) = ((has_paid, balances(&store)), (true, expected));
+        assert!(
+            found == expected,
+            "Ann, Bob and Eve have 10 each, and Ann pays 3 to Bob. Before each of your first \
+             {busy_calls} calls of `run`, Eve pays 1 to {name}. Your result and their balances are \
+             {found:?} instead of {expected:?}. An account can change between any two calls."
+        );
+    }
+}
+
 #[test]
 fn the_money_moves_in_one_step() {
     check(
@@ -71,16 +106,31 @@ fn the_money_moves_in_one_step() {
 fn a_change_of_the_payer_is_not_lost() {
     let why = "Ann also paid 5 to Eve after your read. Detect that, and try again.";
     check(&[("Ann", 5), ("Eve", 15)], (true, [2, 13, 15]), why);
+    check_busy_account("Ann", 0);
 }
 
 #[test]
 fn a_change_of_the_payee_is_not_lost() {
     let why = "Eve paid 5 to Bob after your read. Both accounts must be unchanged.";
     check(&[("Bob", 15), ("Eve", 5)], (true, [7, 18, 5]), why);
+    check_busy_account("Bob", 1);
 }
 
 #[test]
 fn no_balance_is_negative() {
     let why = "Ann paid 9 to Eve after your read. Check the balance in every attempt.";
     check(&[("Ann", 1), ("Eve", 19)], (false, [1, 10, 19]), why);
+    let mut store = Store::default();
+    set(&mut store, &[("Ann", 3), ("Bob", 10)]);
+    let mut calls = 0;
+    let mut run = |txn: Txn| {
+        count_call(&mut calls);
+        store.apply(txn)
+    };
+    let found = (pay(&mut run, "Ann", "Bob", 3), balances(&store));
+    assert!(
+        found == (true, vec![0, 13]),
+        "Ann has exactly the 3 that she pays to Bob, who has 10. Your result and their balances \
+         are {found:?} instead of (true, [0, 13])."
+    );
 }

@@ -27,11 +27,23 @@ fn keys(leased: &LeasedStore) -> Vec<String> {
 fn a_lease_takes_its_keys_with_it() {
     let mut store = store();
     store.apply(Command::Revoke(1));
-    let keys = keys(&store);
+    let left = keys(&store);
     assert!(
-        keys == ["c"],
+        left == ["c"],
         "`a` and `b` belong to lease 1, and `c` belongs to lease 2. After lease 1 has ended, the \
-         store has {keys:?}, but should have only `c`."
+         store has {left:?}, but should have only `c`."
+    );
+    let commands = [
+        Command::Put("c".into(), "new".into(), 2),
+        Command::Revoke(2),
+    ];
+    let has_outcome = commands.map(|command| store.apply(command).is_some());
+    let left = keys(&store);
+    assert!(
+        has_outcome == [true; 2] && left.is_empty(),
+        "The only key, `c`, is written again with its own lease, and then that lease ends. Both \
+         commands should return an outcome, and no key should be left. For your results, \
+         `is_some()` is {has_outcome:?}, and the store has {left:?}."
     );
 }
 
@@ -50,32 +62,53 @@ fn the_keys_disappear_in_one_revision() {
 
 #[test]
 fn a_key_that_was_written_again_stays() {
-    let mut store = store();
-    store.apply(Command::Txn(Txn {
-        success: vec![Operation::Put("a".into(), "new".into())],
-        ..Txn::default()
-    }));
-    store.apply(Command::Put("b".into(), "new".into(), 2));
-    store.apply(Command::Revoke(1));
-    let keys = keys(&store);
-    assert!(
-        keys == ["a", "b", "c"],
-        "`a` and `b` belonged to lease 1. Then `a` was written without a lease, and `b` with \
-         lease 2. After lease 1 has ended, the store has {keys:?}, but should have all three keys. \
-         A key belongs to a lease only until it is written again."
-    );
+    for (how, value, before) in [
+        ("written with a new value", "new", None),
+        ("written with the same value", "old", None),
+        (
+            "deleted and written again",
+            "new",
+            Some(Operation::Delete(Keys::one(b"a"))),
+        ),
+    ] {
+        let mut store = store();
+        let put = Operation::Put("a".into(), value.into());
+        for operation in before.into_iter().chain([put]) {
+            store.apply(Command::Txn(Txn {
+                success: vec![operation],
+                ..Txn::default()
+            }));
+        }
+        store.apply(Command::Put("b".into(), value.into(), 2));
+        store.apply(Command::Revoke(1));
+        let left = keys(&store);
+        assert!(
+            left == ["a", "b", "c"],
+            "`a` and `b` belonged to lease 1. Then `a` was {how}, without a lease, and `b` was \
+             written with lease 2. After lease 1 has ended, the store has {left:?}, but should \
+             have all three keys. A key belongs to a lease only until it is written again."
+        );
+    }
 }
 
 #[test]
 fn a_lease_that_has_ended_takes_no_keys() {
     let mut store = store();
     store.apply(Command::Revoke(1));
-    for lease in [1, 3] {
+    let case = "Lease 1 has ended, and lease 3 was never granted.";
+    for lease in [3, 1] {
         let outcome = store.apply(Command::Put("d".into(), "new".into(), lease));
+        let left = keys(&store);
         assert!(
-            outcome.is_none() && keys(&store) == ["c"],
-            "Lease 1 has ended, and lease 3 was never granted. A put with lease {lease} should \
-             return `None` and write nothing, because nobody would ever delete its key."
+            outcome.is_none() && left == ["c"],
+            "{case} For a put of `d` with lease {lease}, you return {outcome:?}, and the store has \
+             {left:?}. It should have only `c`. Return `None` and write nothing, because nobody \
+             would ever delete this key."
+        );
+        let outcome = store.apply(Command::Revoke(lease));
+        assert!(
+            outcome.is_none(),
+            "{case} For `Revoke({lease})`, you return {outcome:?} instead of `None`."
         );
     }
 }

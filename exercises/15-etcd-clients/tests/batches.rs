@@ -36,12 +36,19 @@ fn batches(watch: &mut Watch, store: &Store, limit: usize) -> Vec<Vec<Revision>>
 
 #[test]
 fn the_history_arrives_in_batches() {
-    let batches = batches(&mut watch(1), &store(&[1; 5]), 2);
+    let sent = batches(&mut watch(1), &store(&[1; 5]), 2);
     assert!(
-        batches.concat() == [2, 3, 4, 5, 6] && batches.iter().all(|batch| batch.len() <= 2),
+        sent.concat() == [2, 3, 4, 5, 6] && sent.iter().all(|batch| batch.len() <= 2),
         "Revisions 2 to 6 have one change each, and the limit is 2. Your batches have the \
-         revisions {batches:?}. Each batch should begin after the last revision that was sent, \
-         and have at most two changes."
+         revisions {sent:?}. Each batch should begin after the last revision that was sent, and \
+         have at most two changes."
+    );
+    let keys = Keys::one(b"1");
+    let sent = batches(&mut Watch { keys, next: 1 }, &store(&[2, 1, 1, 1, 2]), 1);
+    assert!(
+        sent == [[2], [6]],
+        "Of the revisions 2 to 6, only 2 and 6 change the watched key, and the limit is 1. Up to \
+         the first empty one, your batches have the revisions {sent:?} instead of [[2], [6]]."
     );
 }
 

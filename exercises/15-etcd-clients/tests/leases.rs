@@ -11,6 +11,16 @@ fn after(commands: &[Command]) -> Vec<LeaseId> {
     leases.alive()
 }
 
+/// Checks which leases are alive if `commands` follow the start of epoch 2.
+fn expect_in_epoch_2(commands: &[Command], expected: &[LeaseId], why: &str) {
+    let alive = after(&[&[Begin(1), Grant(7), Grant(8), Begin(2)], commands].concat());
+    assert!(
+        alive == expected,
+        "Leases 7 and 8 exist, and epoch 2 has begun. After {commands:?}, the leases {alive:?} are \
+         alive instead of {expected:?}. {why}"
+    );
+}
+
 #[test]
 fn a_lease_ends_when_nobody_renews_it() {
     let alive = after(&[
@@ -26,6 +36,14 @@ fn a_lease_ends_when_nobody_renews_it() {
         "The leader announces lease 7, nobody renews it, and the leader ends it. The leases \
          {alive:?} are alive, but only lease 8 should be. The renewal came before the \
          announcement, so the leader knew of it."
+    );
+    let why = "End applies only to the leases that it names.";
+    expect_in_epoch_2(&[Announce(2, vec![7, 8]), End(2, vec![7])], &[8], why);
+    let why = "A grant of an id that is in use changes nothing.";
+    expect_in_epoch_2(
+        &[Announce(2, vec![7]), Grant(7), End(2, vec![7])],
+        &[8],
+        why,
     );
 }
 
@@ -62,6 +80,15 @@ fn a_former_leader_ends_nothing() {
          The leases {alive:?} are alive, but exactly lease 7 should be. A command from a former \
          leader may still be on its way when the next leader begins."
     );
+    let why = "A former leader's End has no effect, whoever announced the lease.";
+    expect_in_epoch_2(&[Announce(2, vec![7]), End(1, vec![7])], &[7, 8], why);
+    let why = "A former leader's announcement has no effect.";
+    let commands = [
+        Announce(2, vec![7]),
+        Announce(1, vec![8]),
+        End(2, vec![7, 8]),
+    ];
+    expect_in_epoch_2(&commands, &[8], why);
 }
 
 #[test]

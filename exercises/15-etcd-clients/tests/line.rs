@@ -23,6 +23,15 @@ fn holders(places: &[Place]) -> Vec<&str> {
     keys.filter(works).collect()
 }
 
+/// The key that each waiting client watches.
+fn watched(places: &[Place]) -> Vec<String> {
+    let key = |place: &Place| match next(places, &place.key) {
+        Next::Watch(key) => Some(key),
+        _ => None,
+    };
+    places.iter().filter_map(key).collect()
+}
+
 #[test]
 fn the_client_with_the_oldest_key_has_the_lock() {
     let places = places();
@@ -37,6 +46,7 @@ fn the_client_with_the_oldest_key_has_the_lock() {
 #[test]
 fn a_new_value_does_not_lose_the_lock() {
     let mut places = places();
+    let before = watched(&places);
     // The holder records its progress.
     places[4].modified = 12;
     let holders = holders(&places);
@@ -45,6 +55,12 @@ fn a_new_value_does_not_lose_the_lock() {
         "{LINE} The client with update/e has the lock, and writes a new value into its key at \
          revision 12. You now give the lock to {holders:?}. A new value must not cost it the lock, \
          because it is still working."
+    );
+    let after = watched(&places);
+    assert!(
+        after == before,
+        "{LINE} The waiting clients watch {before:?}, but after update/e gets a new value, they \
+         watch {after:?}. A new value does not change the order of the line."
     );
 }
 
@@ -92,4 +108,8 @@ fn a_client_without_a_key_does_not_have_the_lock() {
              write a new key and wait again."
         );
     }
+    assert!(
+        !matches!(next(&places(), "update/d"), Next::Enter),
+        "{LINE} You return Enter for update/d, although that key still exists."
+    );
 }
