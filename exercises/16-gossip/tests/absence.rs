@@ -29,13 +29,23 @@ fn lost_at(observations: &[(u64, u64, Signs)]) -> Vec<u64> {
     times
 }
 
+/// Never reporting a member avoids every false alarm, so those claims also require a true one.
+fn expect_a_long_absence_is_reported() {
+    let lost = lost_at(&[(100, 1, AWAY), (110, 1, AWAY), (200, 1, AWAY)]);
+    assert!(
+        lost == [200],
+        "A member is away at the times 100, 110 and 200. With a limit of 30, you report it as lost \
+         at the times {lost:?}, instead of only at 200."
+    );
+}
+
 #[test]
 fn a_member_is_lost_after_the_limit() {
-    let lost = lost_at(&[(100, 1, AWAY), (129, 1, AWAY), (130, 1, AWAY)]);
+    let lost = lost_at(&[100, 129, 130, 131].map(|time| (time, 1, AWAY)));
     assert!(
-        lost == [130],
-        "A member is away at the times 100, 129 and 130. With a limit of 30, you report it as \
-         lost at the times {lost:?}. It is lost at 130, and no earlier."
+        lost == [130, 131],
+        "A member is away at the times 100, 129, 130 and 131. With a limit of 30, you report it as \
+         lost at the times {lost:?}. It is lost from 130 on, and no earlier."
     );
 }
 
@@ -48,6 +58,7 @@ fn a_member_that_answers_is_not_lost() {
          report it as lost at the times {lost:?}. Gossip can be wrong, and this member does all \
          that a voter has to do."
     );
+    expect_a_long_absence_is_reported();
 }
 
 #[test]
@@ -59,16 +70,23 @@ fn a_member_that_others_reach_is_not_lost() {
          30, you report it as lost at the times {lost:?}. The fault may be in the leader's own \
          network."
     );
+    expect_a_long_absence_is_reported();
 }
 
 #[test]
 fn a_return_restarts_the_clock() {
-    let lost = lost_at(&[(0, 1, AWAY), (10, 1, HEALTHY), (40, 1, AWAY), (70, 1, AWAY)]);
-    assert!(
-        lost == [70],
-        "A member is away at 0, healthy at 10, and away at 40 and 70. With a limit of 30, you \
-         report it as lost at the times {lost:?}. The second absence began at 40."
-    );
+    for (signs, what) in [
+        (HEALTHY, "is healthy"),
+        (ONLY_ANSWERS, "only answers the leader"),
+        (ONLY_GOSSIPS, "is alive only according to gossip"),
+    ] {
+        let lost = lost_at(&[(0, 1, AWAY), (10, 1, signs), (40, 1, AWAY), (70, 1, AWAY)]);
+        assert!(
+            lost == [70],
+            "A member is away at 0, 40 and 70. At 10, it {what}. With a limit of 30, you report it \
+             as lost at the times {lost:?}. The second absence began at 40."
+        );
+    }
 }
 
 #[test]

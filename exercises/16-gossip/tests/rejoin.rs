@@ -29,6 +29,13 @@ fn the_newest_identity_counts() {
         "Node 103 is alive and node 3 is gone. For member 3, you return {latest:?}. Gone is final \
          for an identity, but not for its member."
     );
+    tell(&mut node, 203, State::Gone);
+    let latest = node.latest(3);
+    assert!(
+        latest.is_some_and(|it| (it.node, it.state) == (203, State::Gone)),
+        "Node 103 is alive, and nodes 3 and 203 are gone. For member 3, you return {latest:?}. The \
+         newest identity counts, whatever its state."
+    );
 }
 
 #[test]
@@ -44,6 +51,17 @@ fn a_gone_member_is_told_in_each_period() {
         told == 3,
         "In three periods, you tell node 3 {told} times that it is gone, instead of 3 times. The \
          other side has given up too, so somebody has to keep trying."
+    );
+    tell(&mut node, 103, State::Gone);
+    let pinged: Vec<_> = (0..PERIOD)
+        .flat_map(|_| node.tick())
+        .filter(|message| member_of(message.to) == 3 && matches!(message.body, Body::Ping(_)))
+        .map(|message| message.to)
+        .collect();
+    assert!(
+        pinged == [103],
+        "Nodes 3 and 103 are both gone. In one period, you ping these identities of member 3: \
+         {pinged:?}. Ping only the newest one, once."
     );
 }
 
@@ -87,6 +105,16 @@ fn run(nodes: &mut [Rejoining], periods: u64, is_split: bool) {
 
 #[test]
 fn the_halves_of_a_partition_meet_again() {
+    let mut node = Rejoining::new(1, &[1, 2, 3], 0);
+    tell(&mut node, 103, State::Gone);
+    tell(&mut node, 1, State::Gone);
+    let latest = node.latest(3);
+    assert!(
+        latest.is_some_and(|it| (it.node, it.state) == (103, State::Alive)),
+        "Node 1 hears that node 103 is gone, and then that it is gone itself. For member 3, you \
+         then return {latest:?}. A new detector believes that the newest identity of each other \
+         member is alive."
+    );
     let members = [1, 2, 3, 4, 5, 6];
     for seed in 0..20 {
         let mut nodes = [1, 2, 3, 4, 5].map(|id| Rejoining::new(id, &members, 10 * seed + id));
@@ -103,8 +131,7 @@ fn the_halves_of_a_partition_meet_again() {
                 assert!(
                     state == Some(expected),
                     "With seed {seed}, 60 periods after the network has healed, node {} believes \
-                     that member {member} is {state:?}, instead of {expected:?}. Does a new \
-                     detector know the newest identities of all other members?",
+                     that member {member} is {state:?}, instead of {expected:?}.",
                     node.identity
                 );
             }

@@ -21,7 +21,7 @@ fn run(mut members: Vec<Member>, restart: fn(&mut Member)) -> Vec<u64> {
         let member = members
             .iter_mut()
             .find(|it| it.id == id)
-            .expect("the member exists");
+            .unwrap_or_else(|| panic!("You choose {id}, but no member has that id."));
         member.is_upgraded = true;
         restart(member);
         Some(id)
@@ -52,6 +52,17 @@ fn a_broken_version_does_not_spread() {
         "No upgraded member becomes ready, and you restart {order:?}. The new version may be broken, \
          so stop after the first one, even if there is still a majority."
     );
+    for (role, is_ready, state) in [(Learner, true, "ready"), (Follower, false, "not ready")] {
+        let mut members = cluster(&[role, Follower, Follower, Follower, Leader]);
+        (members[0].is_upgraded, members[0].is_ready) = (true, false);
+        members[1].is_ready = is_ready;
+        let chosen = next(&members);
+        assert!(
+            chosen.is_none(),
+            "Member 1 of five, a {role:?}, is upgraded and not ready. Member 2 has the old version \
+             and is {state}. You choose {chosen:?}. Wait while any upgraded member is not ready."
+        );
+    }
 }
 
 #[test]
@@ -62,21 +73,32 @@ fn a_restart_never_costs_the_majority() {
         "Member 1 is a learner, and 2 and 3 are voters. You restart {order:?}. Learners do not vote, \
          so the majority needs both 2 and 3, and only member 1 can be restarted."
     );
+    let mut members = cluster(&[Follower, Leader]);
+    members[0].is_upgraded = true;
+    let chosen = next(&members);
+    assert!(
+        chosen.is_none(),
+        "Of two ready voters, only the leader, member 2, has the old version. You choose \
+         {chosen:?}, but the majority needs both."
+    );
 }
 
 #[test]
 fn a_member_that_is_down_goes_first() {
-    for roles in [
-        &[Leader, Follower, Follower][..],
-        &[Learner, Follower, Follower],
+    for (roles, down) in [
+        (&[Leader, Follower, Follower][..], 3),
+        (&[Learner, Follower, Follower], 3),
+        (&[Follower, Learner, Leader, Follower], 2),
     ] {
         let mut members = cluster(roles);
-        members[2].is_ready = false;
+        for member in &mut members {
+            member.is_ready = member.id != down;
+        }
         let first = next(&members);
         assert!(
-            first == Some(3),
-            "The roles are {roles:?}, and member 3 is not ready. You choose {first:?}. Restarting \
-             member 3 costs nothing, and may bring it back."
+            first == Some(down),
+            "The roles are {roles:?}, and member {down} is not ready. You choose {first:?}. \
+             Restarting member {down} costs nothing, and may bring it back."
         );
     }
 }
