@@ -49,6 +49,8 @@ fn a_bug_may_need_no_fault() {
         &["kill 1", "flicker"],
         &|_| true,
     );
+    let fails = |run: &[Fault]| !run.is_empty();
+    check("The bug needs the only fault.", &["flicker"], &fails);
 }
 
 #[test]

@@ -72,10 +72,18 @@ fn the_least_recently_used_session_expires() {
     }
     let (mut sessions, _) = after("ABC");
     let newer = [(); 3].map(|()| sessions.open());
+    let found = refused(&mut sessions, newer);
     assert!(
-        refused(&mut sessions, newer).is_empty(),
-        "An idle session outlasts one that was just opened. Opening counts as a use."
+        found.is_empty(),
+        "Three sessions are opened and used. Then three more, A, B and C, are opened, and you \
+         refuse {found:?}. Opening counts as a use, so the first three should have expired instead."
     );
+    for id in [0, 1] {
+        assert!(
+            !Sessions::default().touch(id),
+            "No session was opened, but you accept the id {id}."
+        );
+    }
 }
 
 #[test]
@@ -94,4 +102,9 @@ fn a_node_that_starts_from_a_snapshot_agrees() {
              that starts from its snapshot {found}."
         );
     }
+    let (_, ids) = after("");
+    assert!(
+        ids != [ids[0]; 3],
+        "Three sessions get the ids {ids:?}, so the nodes have no sessions to tell apart."
+    );
 }

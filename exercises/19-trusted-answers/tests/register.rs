@@ -53,6 +53,7 @@ fn rejects(why: &str, bars: &[Bar]) {
 fn a_read_sees_the_latest_write() {
     accepts("Nothing has happened.", &[]);
     accepts("The register starts at 0.", &[(Read(0), 0, 1)]);
+    rejects("Nobody ever writes 1.", &[(Read(1), 0, 1)]);
     rejects(
         "Nobody has written 1 yet.",
         &[(Read(1), 0, 1), (Write(1), 2, 3)],

@@ -81,6 +81,7 @@ fn a_lost_request_is_repeated() {
     let mut reads = two_in_flight();
     reads.insert(3);
     reads.time_out();
+    expect_due(&mut reads, 4, &[], "The only request has timed out.");
     send(&mut reads, SECOND);
     reads.confirm(SECOND, 5);
     let case = "Three reads were waiting when a request timed out. The next returns the index 5.";
@@ -104,4 +105,13 @@ fn a_late_answer_does_not_serve_newer_reads() {
     let rest: Vec<_> = (1..=3).filter(|read| !early.contains(read)).collect();
     let case = "After a late answer to the first request, the second returns the index 6.";
     expect_due(&mut reads, 6, &rest, case);
+    let mut reads = two_in_flight();
+    reads.time_out();
+    reads.insert(3);
+    reads.confirm(FIRST, 5);
+    assert!(
+        !reads.take_due(5).contains(&3),
+        "A request times out, read 3 arrives, and the late answer comes before the next request is \
+         sent. You answer read 3 with its index, which may be too old for that read."
+    );
 }
