@@ -20,6 +20,7 @@ pub enum Engine {
 
 /// The last entries that a request for a vote or a pre-vote asks its receiver to compare.
 #[derive(Clone, Copy, Debug)]
+#[non_exhaustive]
 pub struct Comparison {
     /// The candidate's last entry.
     pub candidate: EntryId,

@@ -42,7 +42,10 @@ fn the_story_passes_on_a_correct_engine() {
 fn the_story_fails_if_the_longer_log_wins() {
     passes_on_the_correct_engine();
     let (failure, comparisons) = tell(Engine::LongerLogWins);
-    let Some(Comparison { candidate, voter }) = comparisons.last() else {
+    let Some(Comparison {
+        candidate, voter, ..
+    }) = comparisons.last()
+    else {
         panic!(
             "The test saw no request for a vote arrive, so the bug had no effect. Your story needs \
              an election in the `cluster` that it is given. Only `crate::stage::Cluster` can have \
