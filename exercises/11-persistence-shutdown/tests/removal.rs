@@ -7,6 +7,8 @@ use ch11_persistence_shutdown::small::{Result, wire};
 use ex11_persistence_shutdown::removal::remove_safely;
 use raft_kernel::{Config, MemoryStorage, NodeId, RawNode, Role};
 
+const NO_ERROR: &str = "remove_safely should return a decision, and not an error";
+
 /// The nodes of a cluster, and their state.
 struct Cluster {
     nodes: Vec<RawNode<MemoryStorage>>,
@@ -129,8 +131,12 @@ fn cases() -> Result<Vec<Case>> {
 }
 
 #[test]
-fn a_removal_that_loses_the_majority_is_held_back() -> Result<()> {
-    for case in cases()?.iter().filter(|case| case.is_unsafe) {
+fn a_removal_that_loses_the_majority_is_held_back() {
+    for case in cases()
+        .expect(NO_ERROR)
+        .iter()
+        .filter(|case| case.is_unsafe)
+    {
         assert!(
             matches!(
                 case.decision,
@@ -141,12 +147,15 @@ fn a_removal_that_loses_the_majority_is_held_back() -> Result<()> {
             describe(&case.decision)
         );
     }
-    Ok(())
 }
 
 #[test]
-fn every_other_decision_stays_the_same() -> Result<()> {
-    for case in cases()?.iter().filter(|case| !case.is_unsafe) {
+fn every_other_decision_stays_the_same() {
+    for case in cases()
+        .expect(NO_ERROR)
+        .iter()
+        .filter(|case| !case.is_unsafe)
+    {
         let (expected, mut found) = (describe(&case.original), describe(&case.decision));
         if found == expected {
             found = format!("decide {:?} instead of {:?}", case.decision, case.original);
@@ -158,20 +167,23 @@ fn every_other_decision_stays_the_same() -> Result<()> {
         );
     }
 
-    let mut cluster = Cluster::new(3, 1)?;
+    let mut cluster = Cluster::new(3, 1).expect("a cluster");
     let status = cluster.node(2).status();
-    let decision = remove_safely(3, &cluster.state, &status)?;
+    let decision = remove_safely(3, &cluster.state, &status).expect(NO_ERROR);
     assert!(
         matches!(decision, Decision::Answer(Response::Retry(_))),
         "A follower is asked to remove node 3. `membership::remove` answers Retry, but you {}.",
         describe(&decision)
     );
-    Ok(())
 }
 
 #[test]
-fn a_healthy_cluster_never_refuses_for_good() -> Result<()> {
-    for case in cases()?.iter().filter(|case| case.is_unsafe) {
+fn a_healthy_cluster_never_refuses_for_good() {
+    for case in cases()
+        .expect(NO_ERROR)
+        .iter()
+        .filter(|case| case.is_unsafe)
+    {
         assert!(
             !matches!(case.decision, Decision::Answer(Response::Refused(_))),
             "{} You answer Refused, so the client gives up. But perhaps the leader has just \
@@ -179,5 +191,4 @@ fn a_healthy_cluster_never_refuses_for_good() -> Result<()> {
             case.words
         );
     }
-    Ok(())
 }

@@ -15,7 +15,7 @@
 //! - The grader recognizes the starter and the solution without knowing their chapter.
 //! - The chapter's pages name the task and contain the section that students should read first,
 //!   unless the task is retired. Then they must not name it.
-//! - There is one test for each claim.
+//! - There is one test for each claim, and the grader can call it.
 //!
 //! One cargo invocation compiles all starters, the next compiles all solutions, the third compiles
 //! the first wrong answer to each task, and so on. The answers are compiled in batches because
@@ -36,7 +36,7 @@ use crate::claims::{self, Outcome};
 use crate::compile::Compiled;
 use crate::edit;
 use crate::failure::Failure;
-use crate::grade;
+use crate::grade::{self, witness};
 use crate::sample::{self, Scope};
 use crate::say;
 use crate::stubs::{self, Stub};
@@ -202,7 +202,14 @@ pub(crate) fn verify(
     let stubs = stubs.collect::<Result<Vec<_>, _>>()?;
     let stubs = stub_answers(tasks, &stubs, &mut findings);
 
-    let bench = Bench::open_shared(&workspace.root, tasks)?;
+    let mut bench = Bench::open_shared(&workspace.root, tasks)?;
+    for task in tasks {
+        // A claim without a test gets a clearer message than the compiler's.
+        let tests = text::read(&workspace.root.join(task.tests()))?;
+        if task.about.claims.iter().all(|it| tests.contains(&it.test)) {
+            bench.add_to_tests(task, &witness::witness_code(task));
+        }
+    }
     let mut prove = |title: &str, answers: &[(&Task, Answer<'_>)]| {
         prove(title, workspace, &bench, answers, &mut findings)
     };
@@ -473,6 +480,7 @@ fn prove_one(
             .iter()
             .map(|claim| claim.test.clone())
             .collect();
+        tests.retain(|test| test != witness::WITNESS);
         tests.sort();
         said.sort();
         if tests != said {

@@ -26,7 +26,7 @@ use crate::process::{Bounds, Ended, Patience};
 use crate::timed;
 
 /// The name of the witness's test.
-const WITNESS: &str = "witness_of_the_grader::tells";
+pub(crate) const WITNESS: &str = "witness_of_the_grader::tells";
 /// The memory limit for a claim, in bytes.
 const MEMORY: u64 = 2 << 30;
 /// The environment variables that a test program inherits. All others are removed, because they may

@@ -238,6 +238,15 @@ fn a_test_that_uses_the_equality_of_the_student_s_type_is_reported() {
 }
 
 #[test]
+fn a_test_that_the_grader_cannot_call_is_reported() {
+    let tiny = Tiny::new();
+    let tests = "exercises/01-tiny/tests/double.rs";
+    tiny.replace(tests, "zero() {", "zero() -> Result<(), ()> {");
+    tiny.replace(tests, "times(0));", "times(0)); Ok(())");
+    assert_finds(&tiny, &["E0308", "solution.rs does not compile"]);
+}
+
+#[test]
 fn contradictions_in_a_task_are_reported() {
     let tiny = Tiny::new();
     tiny.replace(
