@@ -68,20 +68,22 @@ fn watched_node() -> (RawNode<MemoryStorage>, MemoryStorage, AtElection) {
     (raft, storage, seen)
 }
 
-/// Puts an entry into the same `Ready` as a vote, so that the election shows when it is stored.
-fn check_that_entries_are_stored_before_advance() {
-    let (mut raft, storage, seen) = watched_node();
-    elect(&mut raft, &storage);
-    let entry = Entry {
+/// Gives the leader of term 2 the next entries and the commit index of a leader of term 3.
+fn receive(
+    raft: &mut RawNode<MemoryStorage>,
+    payloads: impl IntoIterator<Item = Payload>,
+    commit: u64,
+) {
+    let entries = (3..).zip(payloads).map(|(index, payload)| Entry {
         term: 3,
-        index: 3,
-        payload: Payload::Empty,
-    };
+        index,
+        payload,
+    });
     let body = MessageBody::AppendEntries {
         prev_index: 2,
         prev_term: 2,
-        commit: 2,
-        entries: vec![entry].into(),
+        commit,
+        entries: entries.collect::<Vec<_>>().into(),
     };
     let message = Message {
         from: 2,
@@ -89,7 +91,31 @@ fn check_that_entries_are_stored_before_advance() {
         term: 3,
         body,
     };
-    raft.step(message).expect("the node accepts the entry");
+    raft.step(message).expect("the node accepts the entries");
+}
+
+fn check_two_changes_in_one_ready() {
+    let (mut raft, storage, _) = leader(1);
+    let add = |id| Payload::ConfChange(ConfChange::single(Change::AddLearner(id)).into());
+    receive(&mut raft, [add(3), add(4)], 4);
+    for _ in 0..10 {
+        if raft.has_ready() {
+            turn(&mut raft, &storage).expect("a turn of the loop");
+        }
+    }
+    let learners: Vec<_> = raft.status().config.learners.iter().collect();
+    assert!(
+        learners == [3, 4],
+        "One Ready had two committed changes, which add the learners 3 and 4. The learners are \
+         now {learners:?}. Go through all of ready.apply.entries."
+    );
+}
+
+/// Puts an entry into the same `Ready` as a vote, so that the election shows when it is stored.
+fn check_that_entries_are_stored_before_advance() {
+    let (mut raft, storage, seen) = watched_node();
+    elect(&mut raft, &storage);
+    receive(&mut raft, [Payload::Empty], 2);
     raft.campaign().expect("an election");
     let outcome = turn(&mut raft, &storage);
     let seen = *seen.lock().unwrap_or_else(PoisonError::into_inner);
@@ -210,6 +236,7 @@ fn a_committed_configuration_change_takes_effect() {
          read committed changes by itself: the loop passes them to apply_conf_change. Only the \
          bootstrap change takes effect without the loop."
     );
+    check_two_changes_in_one_ready();
 }
 
 #[test]

@@ -116,6 +116,15 @@ fn another_applied_entry_replaces_it() {
 fn an_overwritten_entry_can_come_back() {
     let mut cluster = proposed();
     elect(&mut cluster, 1, &[2]);
+    elect(&mut cluster, 2, &[]);
+    check(
+        &mut cluster,
+        Pending,
+        "Node 2 leads a later term, and both still have the entry.",
+    );
+
+    let mut cluster = proposed();
+    elect(&mut cluster, 1, &[2]);
     elect(&mut cluster, 3, &[1]);
     let stored = cluster.node(1).unwrap().raft().storage().term(INDEX);
     assert_eq!(stored, Ok(TERM + 1));

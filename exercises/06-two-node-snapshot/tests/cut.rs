@@ -20,6 +20,8 @@ struct Scene {
     limit: u64,
     /// The total number of snapshots sent by all nodes.
     snapshots: usize,
+    /// Whether discarding an unapplied entry fails the test. That mistake should cost only one claim.
+    is_strict: bool,
 }
 
 impl Scene {
@@ -30,6 +32,7 @@ impl Scene {
             ids: vec![1, 2, 3],
             limit,
             snapshots: 0,
+            is_strict: false,
         };
         for id in [1, 2, 3] {
             scene.nodes.add(Node::found(id, &[1, 2, 3], SEED)?);
@@ -79,11 +82,12 @@ impl Scene {
             }
             let cut = cut(&status, self.limit);
             assert!(
-                cut <= applied,
+                cut <= applied || !self.is_strict,
                 "Node {id} has applied the entries up to {applied}, but you discard the entries up \
                  to {cut}. Even if all nodes have that entry, this node has not applied it yet, so \
                  its snapshot does not cover it, and it would be lost."
             );
+            let cut = cut.min(applied);
             if cut >= storage.first_index()? {
                 storage.compact(cut)?;
             }
@@ -193,6 +197,7 @@ fn entries_that_are_not_applied_stay() {
     // `cut_logs` checks each result.
     told((|| {
         let mut scene = Scene::new(100)?;
+        scene.is_strict = true;
         drop(scene.nodes.propose(1, Proposal::Command(1))?);
         // Both followers respond before the leader's loop turns again.
         let mut answers = Vec::new();

@@ -379,6 +379,10 @@ fn waiting_writes_share_one_sync() {
     let count = |kinds| Run::new(kinds, Arrival::Together, None).syncs.len();
     for (what, count) in [
         (
+            "A commit index and then an entry",
+            count(&[CommitIndex, Entry]),
+        ),
+        (
             "Two entries and then a commit index",
             count(&[Entry, Entry, CommitIndex]),
         ),
