@@ -91,7 +91,7 @@ fn settle<M: Machine>(node: &mut Node<M>, scene: &RefCell<Scene>) -> Result<()> 
         let was_busy = node.turn(&mut |message| {
             answers.extend(scene.borrow_mut().take(&message));
         })?;
-        if !was_busy {
+        if !was_busy && answers.is_empty() {
             return Ok(());
         }
         for answer in answers {
@@ -179,6 +179,14 @@ fn check_single_turns() -> Result<()> {
              whether the change is in effect should be {expected:?}, but are {found:?}."
         );
     }
+    settle(&mut node, &scene)?;
+    node.propose(&[30])?;
+    let results: [bool; 2] = [node.turn(&mut drop)?, node.turn(&mut drop)?];
+    assert!(
+        results == [true; 2],
+        "One turn stores 30, and the next applies it. They return {results:?}. The result says \
+         whether this turn had work, not whether any is left."
+    );
     Ok(())
 }
 

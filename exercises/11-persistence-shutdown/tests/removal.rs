@@ -132,19 +132,21 @@ fn cases() -> Result<Vec<Case>> {
 
 #[test]
 fn a_removal_that_loses_the_majority_is_held_back() {
-    for case in cases()
-        .expect(NO_ERROR)
-        .iter()
-        .filter(|case| case.is_unsafe)
-    {
-        assert!(
-            matches!(
+    let mut missed = cases().expect(NO_ERROR);
+    missed.retain(|case| {
+        case.is_unsafe
+            && !matches!(
                 case.decision,
                 Decision::Answer(Response::Retry(_) | Response::Refused(_))
-            ),
-            "{} You {}, but the live voters that remain would not be a majority.",
+            )
+    });
+    if let Some(case) = missed.first() {
+        panic!(
+            "{} You {}, but the live voters that remain would not be a majority. In all, you allow \
+             {} of the unsafe removals.",
             case.words,
-            describe(&case.decision)
+            describe(&case.decision),
+            missed.len()
         );
     }
 }

@@ -17,7 +17,8 @@
 //! number is called a *fencing token*.
 //!
 //! The nodes apply the same requests at different times, and must always agree on the lock. Each
-//! node compacts its log at its own pace, and may restart from its snapshot.
+//! node compacts its log at its own pace, and may restart from its snapshot. A client's clock may
+//! show any time, even `u64::MAX`, and that must not stop a node.
 //!
 //! The trait `StateMachine` only lists the methods below. `apply` is the `add` of your `State`,
 //! `snapshot` and `restore` are the same as there, and clients call `encode` to make a command.
