@@ -5,7 +5,7 @@ use std::io;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::time::Duration;
 
-use raft_node::lookup::{race, timeout_after_lookup};
+use raft_node::lookup::race;
 use raft_node::transport::bind_udp;
 use tokio::net::UdpSocket;
 use tokio::task::JoinSet;
@@ -133,7 +133,8 @@ pub(crate) async fn choose(
                 .ok_or_else(|| io::Error::other("cannot open a socket"))
         }
     });
-    timeout_after_lookup(&name, limit, asking).await?.ok()
+    // A node that is starting or down answers nowhere, which says nothing against its addresses.
+    timeout(limit, asking).await.ok()?.ok()
 }
 
 /// Asks all nodes at once whether they belong to a cluster.
