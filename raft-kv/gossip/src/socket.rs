@@ -124,10 +124,15 @@ pub(crate) async fn choose(
     }
     // A firewall may treat UDP differently, so this must not affect the choice for TCP.
     let name = format!("udp://{host}");
+    let began = Instant::now();
     let asking = race(&name, addresses.to_vec(), |node| {
         let wire = wire.clone();
+        let lateness = began.elapsed().min(ASK_AGAIN);
         async move {
             let answer = ask(&wire, node, Question::Cluster, Duration::MAX).await;
+            // A node that has just started answers at all addresses at once. The first must win
+            // then, or it would be reported as silent.
+            sleep(lateness).await;
             answer
                 .map(|_| node)
                 .ok_or_else(|| io::Error::other("cannot open a socket"))
