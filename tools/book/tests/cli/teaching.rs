@@ -20,7 +20,7 @@ fn the_tables_match_the_exercises() {
     let book = Book::with_page(
         "# Page\n\n{{#timetable}}\n\n{{#misconceptions 01}}\n\n{{#misconceptions 02}}\n\nAfter.\n",
     );
-    let chapter = "# 01 · Count {#count}\n\n**Minutes:** 10.\n";
+    let chapter = "# 01 · Count {#count}\n\n**Minutes:** 10.\n\n`cargo exercise check 01.1`\n";
     book.write("book/src/01-count.md", chapter);
     let summary = book.read("book/src/SUMMARY.md") + "- [Count](01-count.md)\n";
     book.write("book/src/SUMMARY.md", &summary);
