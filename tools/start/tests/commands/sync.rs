@@ -94,6 +94,31 @@ fn an_uncommitted_edit_is_discarded_only_by_force() {
 }
 
 #[test]
+fn a_difference_names_the_page_that_gives_the_line() {
+    let repository = Repository::committed();
+    repository.append(LAST_PAGE, "```rust,append=src/node.rs\nfn tick() {}\n```\n");
+    for (name, page) in [("turn", FIRST_PAGE), ("tick", LAST_PAGE)] {
+        repository.sync(&["--force"], 0);
+        repository.edit(LAST, name, "step");
+        let said = repository.sync(&["--check"], 1);
+        assert!(said.contains(&format!("; see {page}\n")), "{said}");
+    }
+}
+
+#[test]
+fn only_the_file_with_a_committed_edit_gets_a_warning() {
+    let repository = Repository::committed();
+    repository.edit(LAST, "turn", "step");
+    repository.git("-c user.name=a -c user.email=a@example.org commit --no-gpg-sign -am b");
+    let commit = repository.git("rev-parse --short HEAD");
+    repository.edit(FIRST_PAGE, "turn", "tick");
+    let said = repository.sync(&[], 0);
+    let warning = format!("{LAST}\n    warning: commit {}", commit.trim());
+    assert!(said.contains(&warning), "{said}");
+    assert_eq!(said.matches("warning").count(), 1, "{said}");
+}
+
+#[test]
 fn a_mistyped_attribute_deletes_no_code() {
     for typo in [",craete=", ",create:", ".create="] {
         let repository = Repository::committed();

@@ -1,4 +1,4 @@
-//! Tells someone's uncommitted edit from what an earlier run has written.
+//! Tells someone's edit from what an earlier run has written.
 
 use std::fs;
 use std::hash::{DefaultHasher, Hash, Hasher};
@@ -49,9 +49,36 @@ fn fingerprint(path: &Path, text: &str) -> String {
 /// Returns `None` if the last commit lacks the file, or if there is no Git.
 fn committed(repository: &Path, path: &Path) -> Option<String> {
     let name = format!("HEAD:./{}", path.to_str()?.replace('\\', "/"));
+    git(repository, &["cat-file", "blob", &name])
+}
+
+/// Returns the commit that gave the file its text, if it changed none of the file's sources.
+pub(crate) fn commit_without_page(repository: &Path, file: &Difference) -> Option<String> {
+    committed(repository, &file.path).filter(|text| file.found.as_ref() == Some(text))?;
+    let path = file.path.to_str()?;
+    let log = git(
+        repository,
+        &[
+            "log",
+            "-1",
+            "--format=%h",
+            "--name-only",
+            "--full-diff",
+            "-m",
+            "--",
+            path,
+        ],
+    )?;
+    let has_source = log.contains("book/src/") || log.contains("/supplied/");
+    log.lines()
+        .next()
+        .filter(|_| !has_source)
+        .map(str::to_owned)
+}
+
+fn git(repository: &Path, arguments: &[&str]) -> Option<String> {
     let mut git = Command::new("git");
-    git.args(["cat-file", "blob", &name])
-        .current_dir(repository);
+    git.args(arguments).current_dir(repository);
     let output = git.output().ok().filter(|it| it.status.success())?;
     Some(String::from_utf8(output.stdout).ok()?.replace("\r\n", "\n"))
 }

@@ -1,6 +1,7 @@
 //! `cargo sync-chapters`: writes the programs in `chapters/` from the pages.
 
 mod edits;
+mod origins;
 
 use std::collections::BTreeSet;
 use std::io::{self, Write};
@@ -9,6 +10,8 @@ use std::process::ExitCode;
 use std::{env, fs};
 
 use start::{MANIFEST, Page, Replay, Sources};
+
+use origins::Origins;
 
 const HELP: &str = "\
 Writes the reader's program into the folder of every chapter and sitting, as the pages give it.
@@ -37,6 +40,10 @@ struct Difference {
     path: PathBuf,
     found: Option<String>,
     wanted: Option<String>,
+    /// The number of the first line that differs.
+    line: usize,
+    /// The file of the page that gives this line.
+    page: String,
 }
 
 fn main() -> ExitCode {
@@ -76,7 +83,8 @@ fn run(mode: Mode) -> io::Result<String> {
     if mode == Mode::Check {
         return Err(io::Error::other(format!(
             "these files differ from the pages:\n{}\n\
-             The pages are their source. Make the change there, and run `cargo sync-chapters`.",
+             The pages are their source. Make the change there, or in the file of supplied/ \
+             that the page copies, and run `cargo sync-chapters`.",
             describe(differences.iter())
         )));
     }
@@ -98,8 +106,10 @@ fn run(mode: Mode) -> io::Result<String> {
 fn compare(repository: &Path) -> io::Result<Vec<Difference>> {
     let mut differences = Vec::new();
     let mut replay = Replay::new(repository);
+    let mut origins = Origins::default();
     for page in Page::all(repository)? {
         replay.follow(&page)?;
+        origins.note(&page, &replay);
         let Some(chapter) = page.ends else { continue };
         let folder = chapter.finished(repository)?;
         let mut found = Sources::read(&folder)?.files;
@@ -107,29 +117,37 @@ fn compare(repository: &Path) -> io::Result<Vec<Difference>> {
         wanted.remove(MANIFEST);
         let folder = folder.strip_prefix(repository).unwrap_or(&folder);
         let names: BTreeSet<String> = found.keys().chain(wanted.keys()).cloned().collect();
-        let files = names.iter().map(|name| Difference {
-            path: folder.join(name),
-            found: found.remove(name),
-            wanted: wanted.remove(name),
-        });
-        differences.extend(files.filter(|it| it.found != it.wanted));
+        for name in names {
+            let (found, wanted) = (found.remove(&name), wanted.remove(&name));
+            if found == wanted {
+                continue;
+            }
+            let [old, new] = [&found, &wanted].map(|it| it.as_deref().unwrap_or("").lines());
+            let equal = old.zip(new.clone()).take_while(|(a, b)| a == b).count();
+            // Every page has braces and empty lines, so those do not tell the pages apart.
+            let telling = new
+                .skip(equal)
+                .find(|it| it.contains(char::is_alphanumeric));
+            let origin = telling.and_then(|line| origins.page_of(page.chapter, &name, line));
+            differences.push(Difference {
+                path: folder.join(name),
+                found,
+                wanted,
+                line: equal + 1,
+                page: origin.unwrap_or(&page.file).to_owned(),
+            });
+        }
     }
     Ok(differences)
 }
 
 fn describe<'a>(differences: impl Iterator<Item = &'a Difference>) -> String {
     let lines = differences.map(|it| {
-        let path = it.path.display();
+        let (path, line, page) = (it.path.display(), it.line, &it.page);
         match (&it.found, &it.wanted) {
-            (None, _) => format!("    {path} is missing"),
+            (None, _) => format!("    {path} is missing; see {page}"),
             (_, None) => format!("    {path} is on no page"),
-            (Some(found), Some(wanted)) => {
-                let pairs = found.lines().zip(wanted.lines());
-                format!(
-                    "    {path}:{}",
-                    pairs.take_while(|(a, b)| a == b).count() + 1
-                )
-            }
+            _ => format!("    {path}:{line}; see {page}"),
         }
     });
     lines.collect::<Vec<_>>().join("\n")
@@ -144,7 +162,14 @@ impl Difference {
             None => (fs::remove_file(path), "deleted"),
         };
         result.map_err(|error| io::Error::other(format!("cannot change {shown}: {error}")))?;
-        Ok(format!("{done} {shown}"))
+        Ok(match edits::commit_without_page(repository, self) {
+            Some(commit) => format!(
+                "{done} {shown}\n    warning: commit {commit} changed this file, but no page. If \
+                 that edit is gone now and should stay, make it in {}",
+                self.page
+            ),
+            None => format!("{done} {shown}"),
+        })
     }
 }
 
