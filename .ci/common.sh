@@ -1,20 +1,23 @@
-# shellcheck shell=bash
-# Functions for .ci/run and its lanes. Use it with `source`, in the repository's root.
+# shellcheck shell=bash disable=SC2034 # The scripts that source this file use its variables.
+# Functions for the suites. Use it with `source`, in the repository's root.
+# It is an input of every suite, so put what only a few of them need elsewhere.
 
 source tools/skip.sh
 
 # The start of the whole run, in seconds since 1970.
 export CI_START=${CI_START:-$(date +%s)}
 
-# shellcheck disable=SC2034 # The scripts that source this file use it.
 products=(raft-kernel raft-node raft-kv raft-kv-server raft-kv-store raft-kv-gossip)
-# shellcheck disable=SC2034
 cross_targets=(x86_64-pc-windows-msvc aarch64-apple-darwin)
+# Another selection would give the libraries other features, and compile them again.
+course=(-p my-raft -p course-api -p course-grader -p course-host -p course-kernel)
+# The options with which `cargo test-all` selects its packages.
+read -ra test_all <<<"$(sed -n 's/^test-all = "test \(.*\)"/\1/p' .cargo/config.toml)"
 
 minutes() { printf '%d:%02d' $(($1 / 60)) $(($1 % 60)); }
 
 step() {
-    printf '\n== %s%s (at %s)\n' "${CI_LANE:+$CI_LANE: }" "$*" "$(minutes $(($(date +%s) - CI_START)))"
+    printf '\n== %s%s (at %s)\n' "${CI_SUITE:+$CI_SUITE: }" "$*" "$(minutes $(($(date +%s) - CI_START)))"
 }
 
 # contains WORD WORDS...
@@ -26,48 +29,14 @@ contains() {
     return 1
 }
 
-# Whether one of the given lanes is part of this run.
-is_selected() {
-    local lane
-    for lane in "$@"; do
-        [[ " ${CI_LANES:-} " != *" $lane "* ]] || return 0
+# needs PROGRAM...: skips the rest of the suite if one of them is missing.
+needs() {
+    local program
+    for program in "$@"; do
+        command -v "$program" >/dev/null && continue
+        skip_check "the rest of $CI_SUITE" "there is no $program"
+        exit 0
     done
-    return 1
-}
-
-# Whether this run checks everything, and not a sample.
-is_exhaustive() { [ "${CI_ALL:-}" = 1 ]; }
-
-# Prints the paths that differ from those of a commit, including uncommitted and new files.
-changed_paths() {
-    git -c core.quotePath=false diff --name-only --no-renames "$1" --
-    git -c core.quotePath=false ls-files --others --exclude-standard
-}
-
-# has_changed PATHS...: whether the last commits touched one of these files or folders.
-has_changed() {
-    ! git diff --quiet "$CI_BASE" -- "$@" || [ -n "$(git ls-files --others --exclude-standard -- "$@")" ]
-}
-
-# sample COUNT WORDS...: prints COUNT of the words. Which ones depends only on CI_SEED.
-sample() {
-    local word
-    for word in "${@:2}"; do
-        echo "$(git hash-object --stdin <<<"$CI_SEED $word") $word"
-    done | sort | sed -n "1,$1s/^[^ ]* //p"
-}
-
-# Each of these steps spends minutes on a build of its own.
-slow_steps=(documentation fuzz-targets labs node-simulator packages simulator)
-
-# is_due STEP PATHS...: whether one of `slow_steps` runs. It does if its paths have changed, or
-# if the sample picks it.
-is_due() {
-    if is_exhaustive || has_changed "${@:2}" || [ "$(sample 1 "${slow_steps[@]}")" = "$1" ]; then
-        return 0
-    fi
-    echo "The sample leaves out the step \"$1\", whose files have not changed. --all runs it."
-    return 1
 }
 
 # Installs the Debian packages that are missing, and fails if apt does. Without root or apt, it does
@@ -82,17 +51,6 @@ install_packages() {
     [ ${#missing[@]} != 0 ] || return 0
     apt-get -q update && DEBIAN_FRONTEND=noninteractive apt-get -qy -o DPkg::Lock::Timeout=300 \
         install --no-install-recommends "${missing[@]}"
-}
-
-# find_or_install PROGRAM VERSION: if the program is missing and micromamba is not, installs the
-# package of that name from conda-forge into target/conda, and adds it to PATH.
-find_or_install() {
-    local prefix=$PWD/target/conda/$1-$2
-    PATH=$PATH:$prefix/bin
-    if ! command -v "$1" >/dev/null && command -v micromamba >/dev/null; then
-        rm -rf "$prefix"
-        micromamba create --yes --quiet --prefix "$prefix" --override-channels --channel conda-forge "$1=$2"
-    fi
 }
 
 # export_release VARIABLE previous|older|oldest [COMMIT]: enables the tests that run that release
@@ -114,32 +72,21 @@ export_recent_etcd() {
     [ -z "$etcd" ] || export RECENT_ETCD=$etcd
 }
 
-# The process ids of the commands in the background, until their results are known.
-background_pids=
-
-# start_background COMMAND...: runs a command or a function until it ends, or until this script does.
-start_background() {
-    # With job control, the command gets its own process group, so that all of it can be stopped.
-    set -m
-    "$@" </dev/null &
-    background_pids+=" $!"
-    set +m
-    trap stop_background EXIT
+# Makes a release's archive with these arguments, and uses it outside the checkout.
+check_archive() {
+    local archive
+    archive=$(tools/release/make --out target/lanes/archives "$@")
+    tools/release/check "$archive"
 }
 
-stop_background() {
-    local pid
-    for pid in $background_pids; do
-        kill -- "-$pid" 2>/dev/null || true
-    done
-}
-
-# Waits for the commands in the background, and fails if one of them failed.
-finish_background() {
-    local pid result=0
-    for pid in $background_pids; do
-        wait "$pid" || result=$?
-    done
-    background_pids=
-    return $result
+# The grader starts Python for every check. pyenv adds a shell script to each start, and builds its
+# interpreters without profile-guided optimisation.
+use_fast_python() {
+    if [[ $(command -v python3) =~ /shims/|pyenv ]] && /usr/bin/python3 -c 'import ensurepip, tomllib' 2>/dev/null; then
+        mkdir -p target/system-python
+        ln -sf /usr/bin/python3 target/system-python/python3
+        PATH=$PWD/target/system-python:$PATH
+    fi
+    # With this variable, each start would compile the course's library again.
+    unset PYTHONDONTWRITEBYTECODE
 }

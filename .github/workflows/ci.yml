@@ -1,6 +1,6 @@
 # The checks that must pass on main. They live in .ci/run, so that anyone can run them locally.
-# A pull request runs the lanes that it affects, a push runs all but `cross` on samples, and the
-# nightly run checks everything.
+# A pull request runs the suites whose inputs it changes, a push runs all but `cross`, and the
+# nightly run checks everything with new seeds. None of them trusts .ci/passed.
 name: CI
 
 on:
@@ -21,6 +21,7 @@ concurrency:
 
 env:
   CARGO_TERM_COLOR: always
+  CI_SEED: ${{ github.event_name == 'schedule' && github.run_id || '' }}
   # The options of .ci/run.
   OPTIONS: >-
     ${{ github.event_name == 'pull_request' && format('--since {0}', github.event.pull_request.base.sha)
@@ -29,13 +30,14 @@ env:
 jobs:
   plan:
     runs-on: ubuntu-latest
-    timeout-minutes: 5
+    timeout-minutes: 10
     outputs:
       lanes: ${{ steps.list.outputs.lanes }}
     steps:
       - uses: actions/checkout@v7
         with:
           fetch-depth: 0
+      - run: rustup toolchain install 1.95 --profile minimal && rustup default 1.95
       - id: list
         shell: bash
         run: |
@@ -46,7 +48,6 @@ jobs:
   lanes:
     name: .ci/run ${{ matrix.lane }}
     needs: plan
-    if: needs.plan.outputs.lanes != '[]'
     strategy:
       fail-fast: false
       matrix:
@@ -59,11 +60,11 @@ jobs:
       image: rust:1.95-bookworm
       options: --privileged --init --sysctl net.ipv6.conf.all.disable_ipv6=0
       volumes: ["/dev:/dev"]
-    timeout-minutes: 90
+    timeout-minutes: 180
     steps:
       - uses: actions/checkout@v7
         with:
-          # The previous release and the last commits come from the Git history.
+          # The releases and a pull request's base come from the Git history.
           fetch-depth: 0
       # The checkout belongs to the runner's user, and not to root.
       - run: git config --system --add safe.directory "$GITHUB_WORKSPACE"
@@ -137,8 +138,6 @@ jobs:
   readers:
     # Readers use all three operating systems. The lane `test` covers Linux.
     name: cargo test (${{ matrix.os }})
-    needs: plan
-    if: contains(fromJSON(needs.plan.outputs.lanes), 'test')
     strategy:
       fail-fast: false
       matrix:
@@ -149,7 +148,7 @@ jobs:
       - uses: actions/checkout@v7
       - run: rustup toolchain install 1.95 --profile minimal && rustup default 1.95
       - uses: Swatinem/rust-cache@v2
-      - run: cargo test --locked --no-fail-fast
+      - run: cargo test-all --locked --no-fail-fast
 
   languages:
     # The lane `teaching` covers Linux, with Debian's old Go. This has current versions.
@@ -181,8 +180,6 @@ jobs:
   oldest:
     # The minimum supported Rust version, as stated in Cargo.toml and the README.
     name: rust-version
-    needs: plan
-    if: contains(fromJSON(needs.plan.outputs.lanes), 'lint')
     runs-on: ubuntu-latest
     timeout-minutes: 45
     steps:

@@ -1,6 +1,6 @@
 # Tries the newest stable Rust, which many readers have. Nothing waits for this workflow: the others
 # use a fixed version, so that a new warning cannot fail an unrelated change.
-# It also shows that `cargo test` passes without root and without the other tools.
+# It also shows that `cargo test-all` passes without root and without the other tools.
 name: Newest Rust
 
 on:
@@ -18,7 +18,7 @@ jobs:
     steps:
       - uses: actions/checkout@v7
       - run: rustup toolchain install stable --component clippy && rustup default stable
-      - run: cargo test --locked --no-fail-fast
+      - run: cargo test-all --locked --no-fail-fast
       - if: ${{ !cancelled() }}
         run: cargo clippy --workspace --all-targets --all-features --locked -- -D warnings
 

@@ -38,6 +38,19 @@ export function withDiagram(folder, names) {
     return names.filter(hasOne);
 }
 
+/** The pages of each part that .ci/suites.toml checks separately. The first match counts. */
+export const PARTS = {
+    chapters: /^\d\d-/,
+    labs: /^labs\//,
+    tour: /^(tour\/|(index|introduction|break-raft|playground|practice)\.html)/,
+    rest: /^/,
+};
+
+/** The part that has this page. A check of the whole site has no page, and belongs to the rest. */
+export const partOf = (page = '') => Object.keys(PARTS).find((part) => PARTS[part].test(page));
+
+const forPage = (page, job) => Object.assign(job, { page });
+
 /**
  * All jobs for a site, with the slow ones first. Each job takes a `Windows`. `found` is called with
  * each finding, and `loaded` with each page's initial load size in bytes. `only` limits the checks
@@ -56,14 +69,14 @@ export function jobs(folder, address, wanted, found, loaded, only = []) {
     // Shared elements are checked only on the first page, one per folder, and one with a diagram.
     const inFull = new Set([...new Map(names.map((name) => [dirname(name), name])).values(),
         names[0], diagrams[0]]);
-    const each = names.flatMap((name) => screens.map((screen) => async (windows) => {
+    const each = names.flatMap((name) => screens.map((screen) => forPage(name, async (windows) => {
         const brief = !inFull.has(name);
         loaded(name, await pages.check(windows, address, name, { ...screen, brief }, found));
-    }));
+    })));
     const some = [...diagrams, ...names.slice(0, 1)];
-    const unscripted = [...new Set(some)].map((name) => ({ browser }) => (
+    const unscripted = [...new Set(some)].map((name) => forPage(name, ({ browser }) => (
         plain.check(browser, address, name, found)
-    ));
+    )));
     const list = [...each, ...unscripted];
     if (wanted === '') {
         const own = all.filter((name) => name !== '404.html');
@@ -79,7 +92,7 @@ export function jobs(folder, address, wanted, found, loaded, only = []) {
         list.push(({ browser }) => search.checkResults(browser, address, desk, found));
     }
     if (wanted === '' || wanted === 'tour') {
-        list.push(...tour.jobs(address, all, found));
+        list.push(...tour.jobs(address, all, found).map((job) => forPage('tour/', job)));
     }
     if (wanted === '' || wanted === 'course') {
         list.push(...languages.jobs(folder, address, found));

@@ -5,6 +5,7 @@
 //     npm run check -- --page 08          only the pages with 08 in their names
 //     npm run check -- --only a.html      the whole site's checks, and this page (can be repeated)
 //     npm run check -- --shard 2/4        the pages, and the second of every four other checks
+//     npm run check -- --part labs        one of the parts: chapters, labs, tour or rest
 //     npm run check -- --site FOLDER      the site in FOLDER
 //
 // Exits with 0 if there are no findings, 1 if there are any, and 2 if the checks cannot run.
@@ -14,7 +15,7 @@ import { availableParallelism } from 'node:os';
 import { join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
-import { jobs } from './book.mjs';
+import { PARTS, jobs, partOf } from './book.mjs';
 import { MOST_BYTES } from './checks/page.mjs';
 import { launch } from './chromium.mjs';
 import { Findings } from './findings.mjs';
@@ -28,6 +29,7 @@ function options() {
         options: {
             page: { type: 'string', default: '' },
             only: { type: 'string', multiple: true, default: [] },
+            part: { type: 'string' },
             shard: { type: 'string', default: '1/1' },
             site: { type: 'string', default: join(HERE, '../../target/book') },
         },
@@ -40,7 +42,11 @@ function options() {
     if (!(shard >= 1 && shard <= shards)) {
         throw new Error(`--shard needs a fraction such as 2/4, not "${values.shard}"`);
     }
-    return { folder, wanted: values.page, only: values.only, shard, shards };
+    const { part } = values;
+    if (part !== undefined && !Object.hasOwn(PARTS, part)) {
+        throw new Error(`--part needs one of ${Object.keys(PARTS).join(', ')}, not "${part}"`);
+    }
+    return { folder, wanted: values.page, only: values.only, part, shard, shards };
 }
 
 /** Runs the jobs concurrently, with one worker per CPU. */
@@ -56,7 +62,8 @@ async function work(list, browser) {
 }
 
 async function main() {
-    const { folder, wanted, only, shard, shards } = options();
+    const { folder, wanted, only, part, shard, shards } = options();
+    const isInPart = (page) => part === undefined || partOf(page) === part;
     const browser = await launch();
     const server = await serve(folder);
     try {
@@ -75,16 +82,16 @@ async function main() {
             },
             only,
         );
-        if (names.length === 0) {
-            throw new Error(`no page has "${wanted}" in its name`);
+        if (!names.some(isInPart)) {
+            throw new Error(`no page${part ? ` of the part ${part}` : ''} has "${wanted}" in its name`);
         }
         const isDue = (job, index) => ofPages.includes(job) || index % shards === shard - 1;
-        await work(list.filter(isDue), browser);
+        await work(list.filter(isDue).filter((job) => isInPart(job.page)), browser);
         const seconds = Math.round((performance.now() - started) / 1000);
         findings.lines().forEach((line) => console.error(line));
         const kib = (bytes) => `${Math.ceil(bytes / 1024)} KiB`;
         console.log(
-            `${names.length} pages in ${COUNT} views, ${diagrams.length} of them with `
+            `${names.filter(isInPart).length} pages in ${COUNT} views, ${diagrams.filter(isInPart).length} of them with `
             + `diagrams, in ${seconds} s. Largest initial load, excluding fonts and live clusters: `
             + `${kib(largest.bytes)} of ${kib(MOST_BYTES)} (${largest.name}).`,
         );

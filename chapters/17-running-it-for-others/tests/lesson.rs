@@ -15,7 +15,7 @@ use serde_json::Value;
 use service::{Data, http, same};
 
 fn raft_kv(data: &Data, arguments: &str) -> Command {
-    // A plain `cargo test` runs this through `tools/test/chapter-17`, which renames the program.
+    // `cargo test-all` runs this through `tools/test/chapter-17`, which renames the program.
     let program = option_env!("CARGO_BIN_EXE_raft-kv").or(option_env!("CARGO_BIN_EXE_ch17"));
     let mut command = Command::new(program.expect("both packages have the program"));
     command

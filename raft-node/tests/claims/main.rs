@@ -18,7 +18,7 @@ mod nodes;
 mod once;
 mod own_state;
 mod quick;
-// A plain `cargo test` runs these too, because raft-kv enables the feature.
+// `cargo test-all` runs these too, because raft-kv enables the feature.
 #[cfg(feature = "tls")]
 mod tls;
 mod type_pairs;

@@ -79,6 +79,6 @@ export function jobs(folder, address, all, sample, found) {
         const title = `${path}, ${check.name}`;
         const url = screen.isFile ? pathToFileURL(join(folder, path)).href : address + path;
         const tell = (fault) => found(title, nameOf(screen), fault);
-        return Object.assign(({ browser }) => run(browser, url, screen, check, tell), { title });
+        return Object.assign(({ browser }) => run(browser, url, screen, check, tell), { title, page: path });
     });
 }

@@ -1,0 +1,177 @@
+"""Reads .ci/suites.toml, and works out what each suite depends on."""
+
+import hashlib
+import json
+import os
+import re
+import subprocess
+import tomllib
+from dataclasses import dataclass
+from fnmatch import fnmatchcase, translate
+from pathlib import Path
+from typing import Any
+
+SHARED = {".ci/common.sh", "tools/skip.sh"}
+# These lie in a package's folder, but cannot change what it does.
+NOT_COMPILED = re.compile(r"raft-kv/(clients|deploy)/|.*/(README|src/lib)\.md$")
+INCLUDED = re.compile(r'(?:#\[path = "|(?<!doc = )include(?:_str|_bytes)?!\(\s*"|\{\{#[\w-]+ )([\w./-]+)')
+
+
+class InputError(Exception):
+    """The table does not fit the files, or Git or cargo cannot list them."""
+
+
+@dataclass(frozen=True)
+class Suite:
+    """A row of the table, whose first lines explain the fields."""
+
+    lane: str
+    name: str
+    inputs: str
+    run: str
+    when: str = "changed"
+
+
+def output(*command: str, cwd: Path = Path()) -> str:
+    """Returns what the command prints, or raises InputError."""
+    result = subprocess.run(command, cwd=cwd, capture_output=True, text=True, check=False)
+    if result.returncode != 0:
+        raise InputError(f"`{' '.join(command)}` failed:\n{result.stderr.strip()}")
+    return result.stdout
+
+
+class Checkout:
+    """A working tree, with its uncommitted and new files. Create another after a change."""
+
+    def __init__(self, root: Path = Path()) -> None:
+        self.root = root.resolve()
+        names = output(
+            "git", "ls-files", "-z", "--cached", "--others", "--exclude-standard", cwd=root
+        )
+        self.files = {name for name in names.split("\0") if (root / name).is_file()}
+        table = self._toml(".ci/suites.toml")
+        self.sets: dict[str, str] = table.pop("sets")
+        self.suites = [
+            Suite(lane, name, **row) for lane in table for name, row in table[lane].items()
+        ]
+        metadata = json.loads(
+            output("cargo", "metadata", "--no-deps", "--format-version=1", cwd=root)
+        )
+        self.packages = {package["name"]: package for package in metadata["packages"]}
+        self._graphs: dict[str, set[str]] = {}
+        self._includes: dict[str, set[str]] = {}
+        self._patterns: dict[str, set[str]] = {}
+
+    def fingerprint(self, suite: Suite) -> str:
+        """Returns a hash of the suite's command and inputs, which is the same in every clone."""
+        files, crates = self.inputs(suite)
+        # A new member, dependency or alias must not make every suite run.
+        manifest, config = self._toml("Cargo.toml"), self._toml(".cargo/config.toml")
+        for key in ("members", "default-members", "dependencies"):
+            manifest["workspace"].pop(key, None)
+        used = {"*", *(crate.split()[0] for crate in crates)}
+        for profile in manifest.get("profile", {}).values():
+            profile["package"] = {k: v for k, v in profile.get("package", {}).items() if k in used}
+        commands = re.findall(r"cargo ([\w-]+)", suite.run)
+        config["alias"] = {k: v for k, v in config["alias"].items() if k in commands}
+        digest = hashlib.sha256(
+            json.dumps([suite.run, sorted(crates), manifest, config], sort_keys=True).encode()
+        )
+        for name in sorted(files):
+            path = self.root / name
+            content = path.read_bytes()
+            digest.update(
+                f"{name}\0{path.stat().st_mode & 0o100} {len(content)}\0".encode() + content
+            )
+        return digest.hexdigest()[:20]
+
+    def unclaimed(self) -> list[str]:
+        """Returns the tracked files that are no suite's input."""
+        left = self.files & set(output("git", "ls-files", "-z", cwd=self.root).split("\0"))
+        for suite in self.suites:
+            left -= self.inputs(suite, only_claimed=True)[0]
+        return sorted(left)
+
+    def inputs(self, suite: Suite, only_claimed: bool = False) -> tuple[set[str], set[str]]:
+        """Returns the suite's files, and its crates as `name version features`."""
+        files = SHARED | (self.files & set(re.findall(r"[\w./-]+", suite.run)))
+        crates: set[str] = set()
+        words = suite.inputs.split()
+        for word in words:
+            kind, _, pattern = word.partition(":")
+            if word[0] == "@" and word[1:] in self.sets:
+                words += set(self.sets[word[1:]].split()) - set(words)
+            elif kind in ("crate", "tests"):
+                crates |= self._graph(word)
+                for name in self.packages.keys() & {
+                    crate.split()[0] for crate in self._graph(word)
+                }:
+                    files |= self._sources(
+                        name, with_tests=kind == "tests" and fnmatchcase(name, pattern)
+                    )
+                    words += set(self.sets.get(name, "").split()) - set(words)
+            elif not self._matches(word):
+                raise InputError(
+                    f"`{word}`, an input of {suite.name} in .ci/suites.toml, matches nothing"
+                )
+            elif not (only_claimed and word[0] == "*"):
+                files |= self._matches(word)
+        new = files
+        while new := {found for name in new for found in self._included(name)} - files:
+            files |= new
+        return files, crates
+
+    def _graph(self, word: str) -> set[str]:
+        if word not in self._graphs:
+            kind, _, pattern = word.partition(":")
+            # With all targets, the result does not depend on who asks.
+            command = "cargo tree --locked --color=never --target=all --prefix=none".split()
+            edges = "--edges=normal,build" + (",dev" if kind == "tests" else "")
+            tree = output(*command, edges, "--format={p} {f}", "-p", pattern, cwd=self.root)
+            lines = tree.replace(f"({self.root}", "(").replace(" (*)", "").splitlines()
+            self._graphs[word] = set(lines) - {""}
+        return self._graphs[word]
+
+    def _sources(self, name: str, with_tests: bool) -> set[str]:
+        package = self.packages[name]
+        folder = self._folder_of(package["manifest_path"])
+        files = self._matches(folder)
+        others = [
+            file.removesuffix("Cargo.toml") for file in self._matches(f"{folder}/*/Cargo.toml")
+        ]
+        others += (
+            [] if with_tests else [f"{folder}/{part}/" for part in ("tests", "examples", "benches")]
+        )
+        # A chapter's targets also lie in demos/.
+        for target in package["targets"]:
+            if with_tests or target["kind"][0] not in ("test", "example", "bench"):
+                files = files | self._matches(self._folder_of(target["src_path"]))
+        return {
+            file
+            for file in files
+            if not file.startswith(tuple(others)) and not NOT_COMPILED.match(file)
+        }
+
+    def _included(self, name: str) -> set[str]:
+        if name not in self._includes and name.endswith((".rs", ".md")):
+            found = self._includes[name] = set()
+            for relative in INCLUDED.findall((self.root / name).read_text("utf-8", "replace")):
+                path = os.path.normpath(Path(name).parent / relative)
+                is_parent = path.endswith(("/mod.rs", "/main.rs", "/lib.rs"))
+                found |= self._matches(os.path.dirname(path)) if is_parent else self.files & {path}
+        return self._includes.get(name, set())
+
+    def _matches(self, pattern: str) -> set[str]:
+        if pattern not in self._patterns:
+            regex = re.compile(f"{translate(pattern)}|{translate(pattern + '/*')}")
+            self._patterns[pattern] = set(filter(regex.match, self.files))
+        return self._patterns[pattern]
+
+    def _folder_of(self, path: str) -> str:
+        return os.path.relpath(os.path.dirname(path), self.root)
+
+    def _toml(self, name: str) -> dict[str, Any]:
+        try:
+            return tomllib.loads((self.root / name).read_text("utf-8"))
+        except (OSError, tomllib.TOMLDecodeError) as error:
+            raise InputError(f"cannot read {name}: {error}") from error
