@@ -51,16 +51,8 @@ class Job:
         if suite.lane not in NICENESS:
             # Cargo locks its target directory, so sharing one would block the other lanes.
             env["CARGO_TARGET_DIR"] = os.path.abspath("target/background")
-        command = [
-            "nice",
-            "-n",
-            str(niceness),
-            "bash",
-            "-euo",
-            "pipefail",
-            "-c",
-            f". .ci/common.sh\n{suite.run}",
-        ]
+        script = f"set -euo pipefail; source .ci/common.sh; {suite.run}"
+        command = ["nice", "-n", str(niceness), "bash", "-c", script]
         print(f"\n== {suite.name}: started, with its output in {self.log}")
         with self.log.open("w") as log:
             self.process = subprocess.Popen(
@@ -90,9 +82,7 @@ class Job:
         self.seconds, passed = round(time.monotonic() - self.start), self.process.returncode == 0
         self.result = "passed" if passed else "FAILED"
         if passed and re.search(rb"skipped: .*, because ", self.log.read_bytes()):
-            self.result += " with skips" + (
-                "" if self.suite.when == "always" else ", so it is not recorded"
-            )
+            self.result += " with skips, so it will run again"
         elif self.suite.when == "changed" and not os.environ.get("CI_SEED"):
             if self.before and self.before == self.fingerprint():
                 record(self.suite.name, self.before, passed)
@@ -112,15 +102,12 @@ def run(suites: list[Suite]) -> list[Job]:
     done: list[Job] = []
     try:
         while waiting or running:
-            is_testing = any(
-                it.lane == "test" for it in waiting + [job.suite for job in running.values()]
-            )
+            unfinished = {it.lane for it in waiting + [job.suite for job in running.values()]}
             for suite in list(waiting):
                 niceness = NICENESS.get(suite.lane, 19)
                 # The book's commands replace the chapters' programs, which `cargo test` starts.
-                if niceness not in running and not (
-                    is_testing and suite.lane == "book" and suite.when != "always"
-                ):
+                must_wait = suite.lane == "book" and suite.when != "always" and "test" in unfinished
+                if niceness not in running and not must_wait:
                     waiting.remove(suite)
                     running[niceness] = Job(suite, niceness)
             time.sleep(0.2)
@@ -141,18 +128,12 @@ def report(jobs: list[Job], left_out: int) -> int:
     failed = [job for job in jobs if job.process.returncode != 0]
     # Some viewers keep only the end of a long output.
     for job in failed:
-        print(
-            f"\n== the end of {job.log}",
-            *job.log.read_text(errors="replace").splitlines()[-40:],
-            sep="\n",
-        )
+        end = job.log.read_text(errors="replace").splitlines()[-40:]
+        print(f"\n== the end of {job.log}", *end, sep="\n")
     rows = [(job.suite.name, job.seconds, job.result) for job in jobs]
     total = f"{'FAILED' if failed else 'passed'}; {left_out} left out"
     rows.append(("total", int(time.time()) - int(os.environ["CI_START"]), total))
-    table = "".join(
-        f"{name:17} {seconds // 60:3}:{seconds % 60:02}  {result}\n"
-        for name, seconds, result in rows
-    )
+    table = "".join(f"{name:17} {s // 60:3}:{s % 60:02}  {result}\n" for name, s, result in rows)
     print(f"\n== the times; up to three suites run side by side\n{table}")
     with open(os.environ.get("GITHUB_STEP_SUMMARY") or os.devnull, "a") as summary:
         summary.write(f"```\n{table}```\n")
@@ -160,9 +141,6 @@ def report(jobs: list[Job], left_out: int) -> int:
         print(f"Commit {RECORD}, so that later runs know what has passed.")
     if failed:
         seed = f"CI_SEED={shlex.quote(os.environ['CI_SEED'])} " if os.environ.get("CI_SEED") else ""
-        print(
-            f"error: to repeat what failed: {seed}bash .ci/run",
-            *(job.suite.name for job in failed),
-            file=sys.stderr,
-        )
+        names = " ".join(job.suite.name for job in failed)
+        print(f"error: to repeat what failed: {seed}bash .ci/run {names}", file=sys.stderr)
     return 1 if failed else 0

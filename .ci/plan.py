@@ -79,17 +79,14 @@ def main() -> int:
             parser.error(f'there is no lane or suite "{name}"; --dry-run lists them')
     known = jobs.read_record()
     if options.since is not None:
+        revision = options.since + "^{commit}"
         try:
-            commit = output(
-                "git", "rev-parse", "--verify", "--end-of-options", options.since + "^{commit}"
-            )
+            commit = output("git", "rev-parse", "--verify", "--end-of-options", revision)
         except InputError:
             parser.error(f'there is no commit "{options.since}"')
         known = fingerprints_at(commit.strip())
     if files := checkout.unclaimed():
-        raise InputError(
-            "no suite in .ci/suites.toml has these files among its inputs:\n  " + "\n  ".join(files)
-        )
+        raise InputError("\n  ".join(["no suite in .ci/suites.toml has these inputs:", *files]))
 
     plan = {suite: decide(checkout, suite, options, known) for suite in checkout.suites}
     due = [suite for suite, (runs, _) in plan.items() if runs]
