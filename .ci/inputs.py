@@ -11,10 +11,14 @@ from fnmatch import fnmatchcase, translate
 from pathlib import Path
 from typing import Any
 
+LANES = {"lint", "interface", "labs", "cross", "test", "deploy", "kv", "teaching", "book"}
+WHEN = [{}, {"when": "always"}, {"when": "asked"}]
 SHARED = {".ci/common.sh", "tools/skip.sh"}
 # These lie in a package's folder, but cannot change what it does.
 NOT_COMPILED = re.compile(r"raft-kv/(clients|deploy)/|.*/(README|src/lib)\.md$")
-INCLUDED = re.compile(r'(?:#\[path = "|(?<!doc = )include(?:_str|_bytes)?!\(\s*"|\{\{#[\w-]+ )([\w./-]+)')
+INCLUDED = re.compile(
+    r'(?:#\[path = "|(?<!doc = )include(?:_str|_bytes)?!\(\s*"|\{\{#[\w-]+ )([\w./-]+)'
+)
 
 
 class InputError(Exception):
@@ -45,19 +49,21 @@ class Checkout:
 
     def __init__(self, root: Path = Path()) -> None:
         self.root = root.resolve()
-        names = output(
-            "git", "ls-files", "-z", "--cached", "--others", "--exclude-standard", cwd=root
-        )
+        names = output("git", "ls-files", "-zco", "--exclude-standard", cwd=root)
         self.files = {name for name in names.split("\0") if (root / name).is_file()}
         table = self._toml(".ci/suites.toml")
         self.sets: dict[str, str] = table.pop("sets")
-        self.suites = [
-            Suite(lane, name, **row) for lane in table for name, row in table[lane].items()
-        ]
-        metadata = json.loads(
-            output("cargo", "metadata", "--no-deps", "--format-version=1", cwd=root)
-        )
-        self.packages = {package["name"]: package for package in metadata["packages"]}
+        self.suites: list[Suite] = []
+        for lane, name, row in ((lane, *item) for lane in table for item in table[lane].items()):
+            if lane not in LANES or name in LANES | {suite.name for suite in self.suites}:
+                raise InputError(f"[{lane}.{name}] needs a known lane, and a name of its own")
+            match row:
+                case {"inputs": str(), "run": str(), **rest} if rest in WHEN:
+                    self.suites.append(Suite(lane, name, **row))
+                case _:
+                    raise InputError(f"[{lane}.{name}] has a wrong `inputs`, `run` or `when`")
+        metadata = output("cargo", "metadata", "--no-deps", "--format-version=1", cwd=root)
+        self.packages = {package["name"]: package for package in json.loads(metadata)["packages"]}
         self._graphs: dict[str, set[str]] = {}
         self._includes: dict[str, set[str]] = {}
         self._patterns: dict[str, set[str]] = {}
@@ -74,15 +80,12 @@ class Checkout:
             profile["package"] = {k: v for k, v in profile.get("package", {}).items() if k in used}
         commands = re.findall(r"cargo ([\w-]+)", suite.run)
         config["alias"] = {k: v for k, v in config["alias"].items() if k in commands}
-        digest = hashlib.sha256(
-            json.dumps([suite.run, sorted(crates), manifest, config], sort_keys=True).encode()
-        )
+        settings = json.dumps([suite.run, sorted(crates), manifest, config], sort_keys=True)
+        digest = hashlib.sha256(settings.encode())
         for name in sorted(files):
             path = self.root / name
-            content = path.read_bytes()
-            digest.update(
-                f"{name}\0{path.stat().st_mode & 0o100} {len(content)}\0".encode() + content
-            )
+            content, executable = path.read_bytes(), path.stat().st_mode & 0o100
+            digest.update(f"{name}\0{executable} {len(content)}\0".encode() + content)
         return digest.hexdigest()[:20]
 
     def unclaimed(self) -> list[str]:
@@ -103,17 +106,11 @@ class Checkout:
                 words += set(self.sets[word[1:]].split()) - set(words)
             elif kind in ("crate", "tests"):
                 crates |= self._graph(word)
-                for name in self.packages.keys() & {
-                    crate.split()[0] for crate in self._graph(word)
-                }:
-                    files |= self._sources(
-                        name, with_tests=kind == "tests" and fnmatchcase(name, pattern)
-                    )
+                for name in self.packages.keys() & {it.split()[0] for it in self._graph(word)}:
+                    files |= self._sources(name, kind == "tests" and fnmatchcase(name, pattern))
                     words += set(self.sets.get(name, "").split()) - set(words)
             elif not self._matches(word):
-                raise InputError(
-                    f"`{word}`, an input of {suite.name} in .ci/suites.toml, matches nothing"
-                )
+                raise InputError(f"the input `{word}` of the suite {suite.name} matches nothing")
             elif not (only_claimed and word[0] == "*"):
                 files |= self._matches(word)
         new = files
@@ -163,7 +160,7 @@ class Checkout:
 
     def _matches(self, pattern: str) -> set[str]:
         if pattern not in self._patterns:
-            regex = re.compile(f"{translate(pattern)}|{translate(pattern + '/*')}")
+            regex = re.compile(f"{translate(pattern)}|{translate(pattern.rstrip('/') + '/*')}")
             self._patterns[pattern] = set(filter(regex.match, self.files))
         return self._patterns[pattern]
 

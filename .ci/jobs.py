@@ -82,7 +82,7 @@ class Job:
         self.seconds, passed = round(time.monotonic() - self.start), self.process.returncode == 0
         self.result = "passed" if passed else "FAILED"
         if passed and re.search(rb"skipped: .*, because ", self.log.read_bytes()):
-            self.result += " with skips, so it will run again"
+            self.result += " with skips, and is not recorded"
         elif self.suite.when == "changed" and not os.environ.get("CI_SEED"):
             if self.before and self.before == self.fingerprint():
                 record(self.suite.name, self.before, passed)

@@ -28,9 +28,13 @@ from inputs import Checkout, InputError, Suite, output
 
 
 def fingerprints_at(commit: str) -> dict[str, str]:
-    """Returns each suite's fingerprint in that commit, or none if they cannot be computed."""
+    """Returns each suite's fingerprint in that commit, or none if they are not comparable."""
+    runner = [".ci/run", ".ci/*.py", ".ci/install", ".github/workflows/ci.yml"]
+    if output("git", "diff", "--name-only", commit, "--", *runner):
+        print("Every suite counts as changed, because the way to run it has.", file=sys.stderr)
+        return {}
     with tempfile.TemporaryDirectory() as folder:
-        output("git", "worktree", "add", "--detach", folder, commit)
+        output("git", "-c", "core.hooksPath=/dev/null", "worktree", "add", "-d", folder, commit)
         try:
             old = Checkout(Path(folder))
             return {suite.name: old.fingerprint(suite) for suite in old.suites}
