@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import Any
 
 LANES = {"lint", "interface", "labs", "cross", "test", "deploy", "kv", "teaching", "book"}
-WHEN = [{}, {"when": "always"}, {"when": "asked"}]
+WHEN = {"always", "asked", "changed"}
 SHARED = {".ci/common.sh", "tools/skip.sh"}
 # These lie in a package's folder, but cannot change what it does.
 NOT_COMPILED = re.compile(r"raft-kv/(clients|deploy)/|.*/(README|src/lib)\.md$")
@@ -33,7 +33,7 @@ class Suite:
     name: str
     inputs: str
     run: str
-    when: str = "changed"
+    when: str
 
 
 def output(*command: str, cwd: Path = Path()) -> str:
@@ -54,14 +54,14 @@ class Checkout:
         table = self._toml(".ci/suites.toml")
         self.sets: dict[str, str] = table.pop("sets")
         self.suites: list[Suite] = []
-        for lane, name, row in ((lane, *item) for lane in table for item in table[lane].items()):
+        for lane, name, row in ((key, *item) for key in table for item in table[key].items()):
             if lane not in LANES or name in LANES | {suite.name for suite in self.suites}:
                 raise InputError(f"[{lane}.{name}] needs a known lane, and a name of its own")
-            match row:
-                case {"inputs": str(), "run": str(), **rest} if rest in WHEN:
-                    self.suites.append(Suite(lane, name, **row))
-                case _:
-                    raise InputError(f"[{lane}.{name}] has a wrong `inputs`, `run` or `when`")
+            fields = {"when": "changed", **row} if isinstance(row, dict) else {}
+            types = {key: type(value) for key, value in fields.items()}
+            if types != {"inputs": str, "run": str, "when": str} or fields["when"] not in WHEN:
+                raise InputError(f"[{lane}.{name}] has a wrong `inputs`, `run` or `when`")
+            self.suites.append(Suite(lane, name, **fields))
         metadata = output("cargo", "metadata", "--no-deps", "--format-version=1", cwd=root)
         self.packages = {package["name"]: package for package in json.loads(metadata)["packages"]}
         self._graphs: dict[str, set[str]] = {}
