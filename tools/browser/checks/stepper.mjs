@@ -20,9 +20,9 @@ export async function step(page, found, { brief = false } = {}) {
         } catch (error) {
             tell(error.message.split('\n')[0]);
         }
+        // Otherwise the next diagram may scroll under the pointer, and describe the event there.
+        await page.mouse.move(-1, -1);
     }
-    // Move the pointer away so that it does not affect the next check in this window.
-    await page.mouse.move(-1, -1);
 }
 
 async function walk(page, figure, tell, brief) {
