@@ -312,6 +312,7 @@ impl<M: Machine> Node<M> {
     /// Waits until this node is a voter and knows the leader. If this node is new to the cluster,
     /// it has received the log by then. If this node [stays a learner](Builder::stay_learner) or
     /// is [held](crate::Promotion::Manual), the call does not wait for a promotion to voter.
+    /// If its promotion [replaces](Builder::replace) a member, that one no longer counts by then.
     /// There is no timeout. The node warns if no member reaches its [address](Builder::advertise).
     ///
     /// # Errors
@@ -320,7 +321,9 @@ impl<M: Machine> Node<M> {
         let mut shared = self.membership.shared.clone();
         let joined = shared.wait_for(|shared| {
             let has_role = self.membership.has_wanted_role(shared, self.id());
-            shared.stopped.is_some() || has_role && shared.leader.is_some()
+            // In a joint configuration, the old voters still need a majority of their own.
+            let is_complete = shared.conf_state.voters_outgoing.is_empty();
+            shared.stopped.is_some() || has_role && is_complete && shared.leader.is_some()
         });
         let has_stopped = joined.await.map_or(true, |shared| shared.stopped.is_some());
         if has_stopped {

@@ -118,6 +118,22 @@ async fn a_lost_member_is_replaced_in_one_step() {
     assert_eq!(four.read(List::clone).await, Ok(List(vec![7, 8])));
 }
 
+#[tokio::test]
+async fn a_replacement_has_joined_only_once_the_lost_member_no_longer_counts() {
+    let site = Site::new();
+    let [one, two, three] = site.three().await;
+    let lost = three.id();
+    three.stop().await;
+    until(&one, |status| !status.reachable.contains(&lost)).await;
+
+    let four = site.node("four").join(one.address()).replace(lost);
+    let four = four.start().await.expect("the node joins");
+    four.joined().await.expect("the node runs");
+    let (status, ()) = tokio::join!(four.status(), two.stop());
+    assert!(!status.expect("the node runs").members.contains_key(&lost));
+    within(Duration::from_secs(20), || four.propose(8)).await;
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn a_node_leaves_and_the_others_continue() {
     let site = Site::new();
