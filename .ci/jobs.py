@@ -45,7 +45,7 @@ class Job:
 
     def __init__(self, suite: Suite, niceness: int) -> None:
         self.suite, self.log = suite, LOGS / f"{suite.name}.log"
-        self.before = self.fingerprint()
+        self.before = self.inputs()
         self.start, self.seconds, self.shown, self.result = time.monotonic(), 0, 0, "FAILED"
         env = {**os.environ, "CI_SUITE": suite.name}
         if suite.lane not in NICENESS:
@@ -59,11 +59,14 @@ class Job:
                 command, env=env, stdin=subprocess.DEVNULL, stdout=log, stderr=log, process_group=0
             )
 
-    def fingerprint(self) -> str:
-        """Is empty if someone is just editing a manifest, which must not end the run."""
+    def inputs(self) -> tuple[str, set[int]] | None:
+        """Returns the fingerprint, and the files' times, which reveal an edit that was undone."""
+        # Someone may just be editing a manifest, which must not end the run.
         with suppress(InputError, OSError):
-            return Checkout().fingerprint(self.suite)
-        return ""
+            checkout = Checkout()
+            times = {os.stat(name).st_mtime_ns for name in checkout.inputs(self.suite)[0]}
+            return checkout.fingerprint(self.suite), times
+        return None
 
     def show(self) -> None:
         """Prints what is new in the log."""
@@ -84,8 +87,8 @@ class Job:
         if passed and re.search(rb"skipped: .*, because ", self.log.read_bytes()):
             self.result += " with skips, and is not recorded"
         elif self.suite.when == "changed" and not os.environ.get("CI_SEED"):
-            if self.before and self.before == self.fingerprint():
-                record(self.suite.name, self.before, passed)
+            if self.before and self.before == self.inputs():
+                record(self.suite.name, self.before[0], passed)
             else:
                 self.result += ", but its inputs changed meanwhile, so it is not recorded"
         print(f"== {self.suite.name}: {self.result}")
