@@ -52,10 +52,10 @@ class Checkout:
         names = output("git", "ls-files", "-zco", "--exclude-standard", cwd=root)
         self.files = {name for name in names.split("\0") if (root / name).is_file()}
         table = self._toml(".ci/suites.toml")
-        self.sets: dict[str, str] = table.pop("sets", {})
-        for values, kind in ((self.sets, str), (table, dict)):
+        for values, kind in ((table, dict), (table.get("sets", {}), str)):
             if wrong := [key for key, value in values.items() if not isinstance(value, kind)]:
                 raise InputError(f"`{wrong[0]}` must be a string in [sets], or a lane of suites")
+        self.sets: dict[str, str] = table.pop("sets", {})
         self.suites: list[Suite] = []
         for lane, name, row in ((key, *item) for key in table for item in table[key].items()):
             if lane not in LANES or name in LANES | {suite.name for suite in self.suites}:
@@ -63,7 +63,7 @@ class Checkout:
             fields = {"when": "changed", **row} if isinstance(row, dict) else {}
             types = {key: type(value) for key, value in fields.items()}
             if types != {"inputs": str, "run": str, "when": str} or fields["when"] not in WHEN:
-                raise InputError(f"[{lane}.{name}] takes `inputs`, `run` and `when`, not {row}")
+                raise InputError(f"[{lane}.{name}] takes the strings inputs, run and when: {row}")
             self.suites.append(Suite(lane, name, **fields))
         metadata = output("cargo", "metadata", "--no-deps", "--format-version=1", cwd=root)
         self.packages = {package["name"]: package for package in json.loads(metadata)["packages"]}
@@ -173,5 +173,5 @@ class Checkout:
     def _toml(self, name: str) -> dict[str, Any]:
         try:
             return tomllib.loads((self.root / name).read_text("utf-8"))
-        except (OSError, tomllib.TOMLDecodeError) as error:
+        except (OSError, ValueError) as error:
             raise InputError(f"cannot read {name}: {error}") from error

@@ -15,6 +15,7 @@ from inputs import Checkout, InputError, Suite, output
 
 RECORD = Path(".ci/passed")
 LOGS = Path("target/lanes")
+CARGO_FILES = {"Cargo.toml", "Cargo.lock", ".cargo/config.toml"}
 # Lanes with the same niceness run one after another. The first three depend on timers, so they get
 # a processor whenever they want one. Those that are not listed have no time limits.
 NICENESS = {"test": 0, "deploy": 0, "kv": 0, "teaching": 5, "book": 5}
@@ -64,8 +65,8 @@ class Job:
         # Someone may just be editing a manifest, which must not end the run.
         with suppress(InputError, OSError):
             checkout = Checkout()
-            times = {os.stat(name).st_mtime_ns for name in checkout.inputs(self.suite)[0]}
-            return checkout.fingerprint(self.suite), times
+            files = checkout.inputs(self.suite)[0] | CARGO_FILES
+            return checkout.fingerprint(self.suite), {os.stat(name).st_ctime_ns for name in files}
         return None
 
     def show(self) -> None:
