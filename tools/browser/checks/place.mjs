@@ -1,5 +1,5 @@
 // The reader knows where they are: the position, the titled links, the marks for pages that were
-// read, the way back to where they left off, and the printer icon.
+// read, the way back to where they left off, moved sections, and the printer icon.
 
 import assert from 'node:assert/strict';
 import { pathToFileURL } from 'node:url';
@@ -71,6 +71,14 @@ async function lectureIsNotLeftOff(page, site) {
     assert.ok(await resume(page).filter({ hasText: LOG }).isVisible(), 'a page of the lecture counts as left off');
 }
 
+async function followMovedSections(page, site) {
+    for (const [name, id] of [['introduction.html', 'editor'], ['index.html', 'set-up'], ['', 'how-to-read-a-page']]) {
+        await page.goto(`${site}${name}#${id}`, { waitUntil: 'commit' });
+        await page.waitForURL(`${site}set-up.html#${id}`);
+        assert.ok(await page.locator(`#${id}`).isVisible(), `${name}#${id} leads to no section`);
+    }
+}
+
 async function contentsAndPrinter(page, site) {
     await page.addInitScript(() => { window.print = () => { document.title = 'printed'; }; });
     await visit(page, `${site}tour/log.html`);
@@ -114,6 +122,7 @@ export function jobs(folder, address, found) {
         ['returning', leaveAndReturn, address],
         ['returning to files', leaveAndReturn, `${pathToFileURL(folder)}/`],
         ['after a lecture', lectureIsNotLeftOff, address],
+        ['moved sections', followMovedSections, address],
         ['contents and printer', contentsAndPrinter, address],
         ['blocked storage', withBroken(blockStorage), address],
         ['full storage', withBroken(fillStorage), address],

@@ -35,6 +35,8 @@ const RANKS = [
     ['slow disk', '#the-disk-is-slow', 3],
     ['compaction', '14-history.html#compaction', 3],
     ['what happens when the leader crashes', '#when-the-leader-fails', 3],
+    ['install Rust', 'set-up.html#what-you-need', 3],
+    ['main path', 'set-up.html#main-path', 3],
     // These answers use a synonym of the query's word.
     ['holes in the log', '#catch-up', 3],
     ['can commit index go backwards', '#leader-commit', 1],
