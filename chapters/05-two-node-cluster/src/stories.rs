@@ -97,13 +97,12 @@ fn a_stale_candidate() -> Result<()> {
     cluster.propose(1, 10)?;
     cluster.talk(&[1, 2])?;
 
-    // Both time out, but node 2's messages are lost.
-    cluster.time_out(2)?;
-    cluster.talk(&[])?;
+    // Node 3 tries to take its place.
+    cluster.give_up_on_leader(2)?;
     cluster.time_out(3)?;
     cluster.talk(&[2, 3])?;
 
-    // Node 2 tries again.
+    // Now node 2 tries.
     cluster.time_out(2)?;
     cluster.talk(&[2, 3])?;
     let log = "[4 t2 -] [5 t2 10] [6 t3 -]";

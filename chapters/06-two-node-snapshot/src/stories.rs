@@ -97,13 +97,12 @@ fn a_stale_candidate() -> Result<()> {
     cluster.propose(1, 10)?;
     cluster.talk(&[1, 2])?;
 
-    // Both time out, but node 2's messages are lost.
-    cluster.time_out(2)?;
-    cluster.talk(&[])?;
+    // Node 3 tries to take its place.
+    cluster.give_up_on_leader(2)?;
     cluster.time_out(3)?;
     cluster.talk(&[2, 3])?;
 
-    // Node 2 tries again.
+    // Now node 2 tries.
     cluster.time_out(2)?;
     cluster.talk(&[2, 3])?;
     let log = "[4 t2 -] [5 t2 10] [6 t3 -]";
@@ -194,5 +193,27 @@ fn two_at_once() -> Result<()> {
     cluster.add_voter(1, 5)?;
     cluster.talk(&[1, 2, 3, 4, 5])?;
     assert_eq!(cluster.describe(5)?, cluster.describe(4)?);
+    Ok(())
+}
+
+#[test]
+fn a_joint_change() -> Result<()> {
+    let mut cluster = Cluster::new(5)?;
+    cluster.bootstrap_voters(&[1, 2, 3])?;
+    cluster.time_out(1)?;
+    cluster.talk(&[1, 2, 3])?;
+    cluster.add_voters(1, &[4, 5])?;
+    cluster.talk_until(&[1, 2], "I match")?;
+
+    // On one side, node 1 has a client.
+    cluster.propose(1, 10)?;
+    cluster.tick(1)?;
+    cluster.talk(&[1, 4, 5])?;
+
+    // On the other side, node 2 stands for election.
+    cluster.give_up_on_leader(3)?;
+    cluster.time_out(2)?;
+    cluster.talk(&[2, 3])?;
+    assert!(cluster.states_agree()?);
     Ok(())
 }

@@ -34,6 +34,14 @@ impl Cluster {
         Ok(())
     }
 
+    /// Lets a follower time out unheard. It then has no leader, and listens to candidates.
+    pub fn give_up_on_leader(&mut self, id: NodeId) -> Result<()> {
+        self.time_out(id)?;
+        while self.next_message()?.is_some() {}
+        println!("Nobody hears it: all messages on their way are lost.");
+        Ok(())
+    }
+
     /// Lets the nodes in `group` talk until all is said. All other messages are lost.
     pub fn talk(&mut self, group: &[NodeId]) -> Result<()> {
         let mut queue = VecDeque::new();
@@ -46,7 +54,13 @@ impl Cluster {
             };
             if group.contains(&message.from) && group.contains(&message.to) {
                 words::print(&message);
-                self.node(message.to)?.step(message)?;
+                let (to, term, name) = (message.to, message.term, message.body.name());
+                self.node(to)?.step(message)?;
+                let raft = self.node(to)?.raft();
+                let is_ignored = name.ends_with("Vote") && term > raft.term() && !raft.has_ready();
+                if is_ignored && let Some(leader) = raft.leader() {
+                    println!("  (Node {to} ignores that: it believes that node {leader} leads.)");
+                }
             }
         }
         for id in 1..=self.size() {

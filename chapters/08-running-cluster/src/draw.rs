@@ -10,6 +10,8 @@ pub fn entry(entry: &Entry) -> String {
     let content = match entry.conf_change().map(|it| it.changes.as_slice()) {
         None => byte.map_or("-".to_owned(), u8::to_string),
         Some([Change::AddVoter(id)]) => format!("+node {id}"),
+        Some([Change::AddVoter(a), Change::AddVoter(b)]) => format!("+nodes {a}, {b}"),
+        Some([]) => "new list only".to_owned(),
         Some(changes) => format!("{changes:?}"),
     };
     format!("[{} t{} {content}]", entry.index, entry.term)

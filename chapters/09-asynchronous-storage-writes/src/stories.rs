@@ -97,13 +97,12 @@ fn a_stale_candidate() -> Result<()> {
     cluster.propose(1, 10)?;
     cluster.talk(&[1, 2])?;
 
-    // Both time out, but node 2's messages are lost.
-    cluster.time_out(2)?;
-    cluster.talk(&[])?;
+    // Node 3 tries to take its place.
+    cluster.give_up_on_leader(2)?;
     cluster.time_out(3)?;
     cluster.talk(&[2, 3])?;
 
-    // Node 2 tries again.
+    // Now node 2 tries.
     cluster.time_out(2)?;
     cluster.talk(&[2, 3])?;
     let log = "[4 t2 -] [5 t2 10] [6 t3 -]";
@@ -198,6 +197,28 @@ fn two_at_once() -> Result<()> {
 }
 
 #[test]
+fn a_joint_change() -> Result<()> {
+    let mut cluster = Cluster::new(5)?;
+    cluster.bootstrap_voters(&[1, 2, 3])?;
+    cluster.time_out(1)?;
+    cluster.talk(&[1, 2, 3])?;
+    cluster.add_voters(1, &[4, 5])?;
+    cluster.talk_until(&[1, 2], "I match")?;
+
+    // On one side, node 1 has a client.
+    cluster.propose(1, 10)?;
+    cluster.tick(1)?;
+    cluster.talk(&[1, 4, 5])?;
+
+    // On the other side, node 2 stands for election.
+    cluster.give_up_on_leader(3)?;
+    cluster.time_out(2)?;
+    cluster.talk(&[2, 3])?;
+    assert!(cluster.states_agree()?);
+    Ok(())
+}
+
+#[test]
 fn a_quiet_day() -> Result<()> {
     let mut cluster = Cluster::led_by_node_1()?;
     cluster.propose(1, 10)?;
@@ -229,7 +250,7 @@ fn a_blink() -> Result<()> {
 fn a_crashed_voter() -> Result<()> {
     let mut cluster = Cluster::of_three()?;
     cluster.time_out(1)?;
-    cluster.talk_until(&[1, 2], "You have my vote.")?;
+    cluster.talk_until(&[1, 2], "You have my vote")?;
     cluster.crash(2)?;
 
     cluster.time_out(3)?;
@@ -245,12 +266,11 @@ fn figure_8() -> Result<()> {
     cluster.propose(1, 10)?;
     cluster.crash(1)?;
     assert_eq!(cluster.describe(1)?, "t2 follower [4 t2 -] [5 t2 10]?");
-    cluster.time_out(2)?;
-    cluster.talk(&[])?;
 
     // Node 3 wins term 3, and gets no further.
+    cluster.give_up_on_leader(2)?;
     cluster.time_out(3)?;
-    cluster.talk_until(&[2, 3], "You have my vote.")?;
+    cluster.talk_until(&[2, 3], "You have my vote")?;
     cluster.crash(3)?;
 
     // Node 1 learns that term 3 is taken. It wins term 4, and gets the 10 to node 2.
@@ -258,10 +278,9 @@ fn figure_8() -> Result<()> {
     cluster.time_out(1)?;
     cluster.talk(&[1, 2])?;
     cluster.time_out(1)?;
-    cluster.talk_until(&[1, 2], "I match up to 5.")?;
+    cluster.talk_until(&[1, 2], "I match up to 5")?;
     cluster.crash(1)?;
-    cluster.time_out(2)?;
-    cluster.talk(&[])?;
+    cluster.give_up_on_leader(2)?;
 
     // Node 3 learns that term 4 is taken, and asks for term 5.
     cluster.time_out(3)?;

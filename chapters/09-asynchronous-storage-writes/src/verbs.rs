@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeSet, VecDeque};
 
-use raft_kernel::NodeId;
+use raft_kernel::{Change, ConfChange, Message, MessageBody, NodeId, Payload, Role};
 
 use super::cluster::Cluster;
 use super::{Result, words};
@@ -25,6 +25,29 @@ impl Cluster {
         Ok(())
     }
 
+    /// Asks node `id` to make all `newcomers` voters in a single change.
+    pub fn add_voters(&mut self, id: NodeId, newcomers: &[NodeId]) -> Result<()> {
+        let node = self.node(id)?;
+        if node.raft().role() != Role::Leader {
+            println!("Node {id} refuses to add the nodes {newcomers:?}: it is not the leader");
+            return Ok(());
+        }
+        println!("Node {id} is asked to add the nodes {newcomers:?}.");
+        let change = ConfChange {
+            changes: newcomers.iter().copied().map(Change::AddVoter).collect(),
+            ..ConfChange::default()
+        };
+        // `Node` has no method for this, so the change arrives as a forwarded proposal, from a
+        // sender outside the cluster. A real program would call `propose_conf_change`.
+        let payloads = vec![Payload::ConfChange(change.into())];
+        node.step(Message {
+            from: NodeId::MAX,
+            to: id,
+            term: 0,
+            body: MessageBody::Propose { payloads },
+        })
+    }
+
     /// Lets `group` talk until a line with `last_words` is heard. All later messages are lost.
     /// Fails if nobody says those words.
     pub fn talk_until(&mut self, group: &[NodeId], last_words: &str) -> Result<()> {
@@ -45,13 +68,26 @@ impl Cluster {
             } else {
                 println!("{line}");
                 is_cut = line.contains(last_words);
-                self.node(message.to)?.step(message)?;
+                self.step_and_explain(message)?;
             }
         }
         // Nothing is left to say, so this only prints the nodes.
         self.talk(&[])?;
         if !is_cut {
-            return Err(format!("nobody has said `{last_words}`").into());
+            let advice = "If a line says nearly that, compare src/words.rs with chapter 05b.";
+            return Err(format!("nobody has said `{last_words}`. {advice}").into());
+        }
+        Ok(())
+    }
+
+    /// Delivers a message as `talk` does: if its receiver ignores a candidate, prints why.
+    fn step_and_explain(&mut self, message: Message) -> Result<()> {
+        let (to, term, name) = (message.to, message.term, message.body.name());
+        self.node(to)?.step(message)?;
+        let raft = self.node(to)?.raft();
+        let is_ignored = name.ends_with("Vote") && term > raft.term() && !raft.has_ready();
+        if is_ignored && let Some(leader) = raft.leader() {
+            println!("  (Node {to} ignores that: it believes that node {leader} leads.)");
         }
         Ok(())
     }

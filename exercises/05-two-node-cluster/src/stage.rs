@@ -104,7 +104,13 @@ impl Cluster {
             };
             if group.contains(&message.from) && group.contains(&message.to) {
                 words::print(&message);
+                let (to, term, name) = (message.to, message.term, message.body.name());
                 self.step(message)?;
+                let raft = self.node(to)?.raft();
+                let is_ignored = name.ends_with("Vote") && term > raft.term() && !raft.has_ready();
+                if is_ignored && let Some(leader) = raft.leader() {
+                    println!("  (Node {to} ignores that: it believes that node {leader} leads.)");
+                }
             }
         }
         for id in 1..=self.size() {

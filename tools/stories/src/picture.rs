@@ -42,7 +42,9 @@ fn cell(entry: &Entry, state: &str) -> Value {
     let byte = entry.command().and_then(|command| command.first());
     let text = match entry.conf_change().map(|it| it.changes.as_slice()) {
         Some([Change::AddVoter(id)]) => format!("+n{id}"),
-        _ => byte.map_or("no-op".to_owned(), u8::to_string),
+        Some([]) => "new".to_owned(),
+        Some(_) => "joint".to_owned(),
+        None => byte.map_or("no-op".to_owned(), u8::to_string),
     };
     json!({ "index": entry.index, "state": state, "term": entry.term, "text": text })
 }

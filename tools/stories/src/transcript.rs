@@ -8,7 +8,8 @@ use crate::{MAX_MESSAGES, MAX_TICKS, Result};
 pub(crate) struct Transcript {
     /// What the current statement has printed.
     pub(crate) lines: Vec<String>,
-    /// The lines, counted from 1, with a vote request that was ignored because of a lease.
+    /// The lines, counted from 1, with a vote request that was ignored because of a lease, unless
+    /// the program says so itself. The page explains these.
     pub(crate) ignored: Vec<usize>,
     /// For a picture: the number of printed lines after which no message is delivered.
     pub(crate) pause_after: Option<usize>,
@@ -21,7 +22,14 @@ thread_local! {
 }
 
 pub(crate) fn print(line: std::fmt::Arguments<'_>) {
-    TRANSCRIPT.with_borrow_mut(|it| it.lines.push(line.to_string()));
+    let line = line.to_string();
+    TRANSCRIPT.with_borrow_mut(|it| {
+        // A remark in parentheses explains the message before it.
+        if line.trim_start().starts_with('(') {
+            it.ignored.pop_if(|number| *number == it.lines.len());
+        }
+        it.lines.push(line);
+    });
 }
 
 pub(crate) fn mark_ignored() {

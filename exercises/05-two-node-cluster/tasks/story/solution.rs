@@ -13,9 +13,7 @@ pub fn story(cluster: &mut Cluster) -> Result<()> {
     cluster.talk(&[2, 3])?;
 
     // The others elect node 3, which commits its empty entry.
-    cluster.time_out(2)?;
-    cluster.time_out(3)?;
-    cluster.talk(&[])?;
+    cluster.give_up_on_leader(2)?;
     cluster.time_out(3)?;
     cluster.talk(&[2, 3])?;
 
@@ -25,8 +23,7 @@ pub fn story(cluster: &mut Cluster) -> Result<()> {
 
     // Both time out. Node 1 has the longer log, but not the committed entry 5. With the bug, it
     // wins. Only a second guard then saves that entry: node 2 knows that it is committed.
-    cluster.time_out(2)?;
-    cluster.talk(&[])?;
+    cluster.give_up_on_leader(2)?;
     cluster.time_out(1)?;
     cluster.talk(&[1, 2])?;
     let log = "[4 t2 -] [5 t2 98]? [6 t2 99]?";

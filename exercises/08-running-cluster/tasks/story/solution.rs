@@ -18,8 +18,7 @@ pub fn restart_story() -> Result<()> {
     cluster.crash(2)?; // This time, the engine reads that snapshot.
 
     // Node 1 is gone. A node that is not a voter never stands for election.
-    cluster.time_out(3)?;
-    cluster.talk(&[])?;
+    cluster.give_up_on_leader(3)?;
     cluster.time_out(2)?;
     cluster.talk(&[2, 3])?;
     assert_eq!(cluster.describe(2)?, "t3 leader [snapshot to 5] [6 t3 -]");

@@ -27,7 +27,7 @@ fn what_is_not_understood_gets_its_line_and_a_hint() {
         ("cluster.crash(1)?;", "later in the book"),
         (
             "cluster.dance()?;",
-            "`time_out`, `talk`, `tick`, `propose`.",
+            "`time_out`, `talk`, `tick`, `propose`, `give_up_on_leader`.",
         ),
         ("for _ in 0..3 { cluster.tick(1)?; }", "no loops"),
         ("assert_eq!(cluster.describe(1)?, “t2”);", "straight"),
@@ -77,7 +77,39 @@ fn the_picture_follows_an_entry_from_message_to_message() {
 #[test]
 fn only_a_node_that_trusts_its_leader_is_said_to_ignore_a_candidate() {
     let ask = |id| format!("cluster.time_out({id})?; cluster.talk(&[2, 3])?;");
-    let steps = &run("my_story", &(ask(2) + &ask(3)))["steps"];
+    let steps = &run("a_lonely_follower", &(ask(2) + &ask(3)))["steps"];
     assert_eq!(steps[2]["ignored"], json!([1]));
     assert_eq!(steps[4]["ignored"], json!([]));
+}
+
+#[test]
+fn the_page_adds_nothing_once_the_program_explains_an_ignored_candidate() {
+    let remark = "  (Node 3 ignores that: it believes that node 1 leads.)";
+    for verb in ["talk(&[2, 3])", "talk_until(&[2, 3], \"Would\")"] {
+        let text = format!("cluster.time_out(2)?; cluster.{verb}?;");
+        let step = &run("a_lost_write", &text)["steps"][2];
+        assert_eq!(step["printed"][1], remark, "{verb}");
+        assert_eq!(step["ignored"], json!([]), "{verb}");
+    }
+}
+
+#[test]
+fn a_follower_that_has_given_up_on_its_leader_elects_the_other() {
+    for (voter, candidate) in [(2, 3), (3, 2)] {
+        let text = format!(
+            "cluster.give_up_on_leader({voter})?; cluster.time_out({candidate})?;
+             cluster.talk(&[2, 3])?;"
+        );
+        let answer = run("my_story", &text).to_string();
+        let ending = format!("node {candidate}: t3 leader");
+        assert!(answer.contains(&ending), "{answer}");
+        assert!(!answer.contains("ignores"), "{answer}");
+    }
+}
+
+#[test]
+fn words_that_nobody_says_point_to_their_file() {
+    let answer = run("figure_8", "cluster.talk_until(&ALL, \"Aye\")?;");
+    let error = answer["steps"][1]["error"].as_str().unwrap();
+    assert!(error.contains("src/words.rs"), "{error}");
 }
