@@ -11,7 +11,7 @@ use crate::store::{Operation, Outcome, Store, Txn};
 pub(crate) struct KvService(pub(crate) Node<Store>);
 
 impl KvService {
-    async fn write(&self, success: Vec<Operation>) -> Result<Outcome> {
+    pub(crate) async fn write(&self, success: Vec<Operation>) -> Result<Outcome> {
         let txn = Txn {
             success,
             ..Txn::default()
@@ -55,27 +55,17 @@ impl Kv for KvService {
         &self,
         request: Request<proto::DeleteRangeRequest>,
     ) -> Reply<proto::DeleteRangeResponse> {
-        let outcome = self.write(requests::delete(request.into_inner())?).await?;
-        Ok(Response::new(convert::delete_response(&self.0, &outcome)))
+        crate::operations::delete_range(self, request.into_inner()).await
     }
 
     async fn compact(
         &self,
         request: Request<proto::CompactionRequest>,
     ) -> Reply<proto::CompactionResponse> {
-        let revision = request.into_inner().revision;
-        let check = self.0.read(move |store| store.check(revision));
-        let verdict = check.await.map_err(convert::status)?;
-        verdict.map_err(convert::out_of_range)?;
-        let outcome = self.write(vec![Operation::Compact { revision }]).await?;
-        let header = Some(convert::header(&self.0, outcome.revision));
-        Ok(Response::new(proto::CompactionResponse { header }))
+        crate::operations::compact(self, request.into_inner()).await
     }
 
     async fn txn(&self, request: Request<proto::TxnRequest>) -> Reply<proto::TxnResponse> {
-        let txn = requests::txn(request.get_ref().clone())?;
-        let outcome = self.0.propose(txn).await.map_err(convert::status)?;
-        let response = convert::txn_response(&self.0, request.get_ref(), &outcome);
-        Ok(Response::new(response))
+        crate::operations::txn(self, request.into_inner()).await
     }
 }

@@ -4,6 +4,7 @@ pub mod compaction;
 pub mod convert;
 pub mod keyboard;
 pub mod kv;
+pub mod operations;
 pub mod requests;
 mod shell;
 pub mod store;

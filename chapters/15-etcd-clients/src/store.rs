@@ -1,10 +1,10 @@
 //! A key-value store in one map.
 
+use std::collections::BTreeMap;
+
 use bytes::Bytes;
 use raft_node::StateMachine;
 use serde::{Deserialize, Serialize};
-
-use crate::compaction::History;
 
 /// Something that the store can do.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -114,18 +114,20 @@ pub enum Refusal {
 }
 
 /// Keys and their values.
-#[derive(Debug, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, PartialEq)]
 pub struct Store {
-    revision: Revision,
+    pub(crate) revision: Revision,
     /// The changes of each key, oldest first.
-    history: History,
+    pub(crate) history: BTreeMap<Bytes, Vec<KeyValue>>,
+    pub(crate) compacted: Option<Revision>,
 }
 
 impl Default for Store {
     fn default() -> Self {
         Store {
             revision: 1,
-            history: History::default(),
+            history: BTreeMap::new(),
+            compacted: None,
         }
     }
 }
@@ -167,12 +169,12 @@ impl Store {
             changes.shrink_to_fit();
             !changes.is_empty()
         });
-        self.history.compacted = Some(revision);
+        self.compacted = Some(revision);
     }
 
     /// The revision of the last compaction, or 0.
     pub fn compacted(&self) -> Revision {
-        self.history.compacted.unwrap_or(0)
+        self.compacted.unwrap_or(0)
     }
 
     /// The current revision.

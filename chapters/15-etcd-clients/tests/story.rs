@@ -8,6 +8,8 @@ mod compaction;
 mod convert;
 #[path = "../src/kv.rs"]
 mod kv;
+#[path = "../src/operations.rs"]
+mod operations;
 #[path = "../src/requests.rs"]
 mod requests;
 #[allow(dead_code, unreachable_pub)]
