@@ -35,7 +35,7 @@ const RANKS = [
     ['slow disk', '#the-disk-is-slow', 3],
     ['compaction', '14-history.html#compaction', 3],
     ['what happens when the leader crashes', '#when-the-leader-fails', 3],
-    ['install Rust', 'set-up.html#what-you-need', 3],
+    ['install Rust', 'set-up.html#set-up', 3],
     ['main path', 'set-up.html#main-path', 3],
     // These answers use a synonym of the query's word.
     ['holes in the log', '#catch-up', 3],
