@@ -103,7 +103,7 @@ pub(crate) struct FollowOptions {
     pub(crate) keep: Option<PathBuf>,
 
     /// How long to wait for each command's output, not counting its compilation
-    #[arg(long, value_name = "SECONDS", default_value_t = 60)]
+    #[arg(long, value_name = "SECONDS", default_value_t = 180)]
     pub(crate) time_limit: u32,
 }
 

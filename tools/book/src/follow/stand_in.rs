@@ -29,6 +29,8 @@ export TERM=dumb NO_COLOR=1 LC_ALL=C RUST_BACKTRACE=0 RUST_TEST_THREADS=1
 export CARGO_TERM_COLOR=never CARGO_TERM_PROGRESS_WHEN=never CARGO_PROFILE_DEV_DEBUG=false
 # Each step changes a few lines, so this pays off even in CI, and with --release.
 export CARGO_INCREMENTAL=1
+# Without the chapters' sources, cargo cannot load the stand-in's workspace.
+export CARGO_ALIAS_FINALE='run --manifest-path ../../../real/tools/finale/Cargo.toml --'
 export no_proxy="127.0.0.1,localhost,$no_proxy"
 pgrep() { command pgrep -s "$(< "$sessions")" "$@"; }
 pkill() {
@@ -84,6 +86,7 @@ impl StandIn {
         remove(&self.scratch)?;
         fs::DirBuilder::new().mode(0o700).create(&self.scratch)?;
         fs::create_dir_all(&self.target)?;
+        symlink(&self.real, self.scratch.join("real"))?;
         let repository = self.repository();
         link_entries(&self.real, &repository, &[&HIDDEN[..], &COPIED].concat())?;
         for name in COPIED.iter().filter(|it| self.real.join(it).is_file()) {

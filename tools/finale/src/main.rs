@@ -1,0 +1,100 @@
+//! `cargo finale`: kills, pauses and restarts the reader's cluster while clients use it.
+//!
+//! A [`game::Game`] has the nodes and the [`clients`], whose [`ledger`] judges every answer.
+//! It is played from the keyboard in [`play`], on a [`screen`], or by itself in [`rounds`].
+
+mod cli;
+mod clients;
+mod game;
+mod ledger;
+mod play;
+mod rounds;
+mod screen;
+mod stop;
+mod timeline;
+
+use std::path::Path;
+use std::process::{Command, ExitCode};
+use std::time::Duration;
+use std::{env, fs};
+
+use testbed::Program;
+use toolkit::failure::Failure;
+use toolkit::process::{self, Patience};
+use toolkit::say;
+
+use cli::Options;
+use game::Game;
+use stop::{Result, Stop};
+
+fn main() -> ExitCode {
+    let result = match cli::parse() {
+        Ok(Some(options)) => run(&options),
+        Ok(None) => {
+            say!("{}", cli::HELP);
+            Ok(ExitCode::SUCCESS)
+        }
+        Err(error) => Err(Failure::Usage(error.to_string()).into()),
+    };
+    result.unwrap_or_else(|stop| stop.report())
+}
+
+fn run(options: &Options) -> Result<ExitCode> {
+    process::stop_on_interrupt()?;
+    let path = options.find_program()?;
+    let (executable, parent) = if path.is_dir() {
+        (testbed::build(&path)?, path.join("target/finale"))
+    } else {
+        (path, env::temp_dir())
+    };
+    check_commands(&executable, options.timeout)?;
+    let program = Program::new(&executable, &parent)?;
+    let mut game = Game::new(&program, options.timeout);
+    say!("Starting three nodes of your program, and four clients.");
+    let result = game.found().and_then(|()| match options.rounds {
+        Some(rounds) => rounds::run(&mut game, rounds),
+        None => play::run(&mut game),
+    });
+    let timeline = game.timeline.lines().join("\n");
+    drop(game);
+    let Err(stop) = result else {
+        return Ok(ExitCode::SUCCESS);
+    };
+    let code = stop.report();
+    if !matches!(stop, Stop::NoVerdict(Failure::Stopped)) {
+        let folder = program.keep();
+        // A full disk must not replace the verdict with another error.
+        let _ = fs::write(folder.join("timeline.txt"), timeline + "\n");
+        let here = env::current_dir().unwrap_or_default();
+        let shown = folder.strip_prefix(here).unwrap_or(&folder).display();
+        say!("\nThe nodes' files and output are in {shown}");
+    }
+    Ok(code)
+}
+
+/// Recognises a crate from an earlier page, before it fails in a less obvious way.
+fn check_commands(executable: &Path, limit: Duration) -> Result<()> {
+    let patience = Patience {
+        limit: Some(limit),
+        remark: None,
+    };
+    let ended = process::run(Command::new(executable).arg("--help"), patience)?;
+    let commands = [
+        "bootstrap",
+        "join",
+        "propose",
+        "status",
+        "restart",
+        "remove",
+    ];
+    let problem = match commands.iter().find(|it| !ended.stdout.contains(**it)) {
+        _ if ended.status.is_none() => "does not finish".to_owned(),
+        Some(command) => format!("does not list the command `{command}`"),
+        None => return Ok(()),
+    };
+    let stderr: String = ended.stderr.split_inclusive('\n').take(6).collect();
+    Err(Stop::error(format!(
+        "your program's `--help` {problem}.\n{stderr}{}",
+        cli::GET_OURS
+    )))
+}
