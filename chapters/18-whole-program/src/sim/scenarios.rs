@@ -25,3 +25,19 @@ fn two_nodes_serve_promptly_while_the_third_is_silent() -> turmoil::Result {
     });
     sim.run()
 }
+
+#[test]
+fn a_connection_that_dies_silently_is_replaced() -> turmoil::Result {
+    let mut sim = cluster::new(1);
+    sim.client(host(11), async {
+        sleep(Duration::from_secs(20)).await;
+        turmoil::partition(host(1), host(3));
+        sleep(Duration::from_secs(5)).await;
+        turmoil::repair(host(1), host(3));
+        sleep(Duration::from_secs(40)).await;
+        let outcome = ask(address(3), Request::Add(5)).await;
+        assert_eq!(outcome, Outcome::Done("the sum is 5".into()));
+        Ok(())
+    });
+    sim.run()
+}

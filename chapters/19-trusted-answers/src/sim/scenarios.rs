@@ -28,6 +28,22 @@ fn two_nodes_serve_promptly_while_the_third_is_silent() -> turmoil::Result {
 }
 
 #[test]
+fn a_connection_that_dies_silently_is_replaced() -> turmoil::Result {
+    let mut sim = cluster::new(1);
+    sim.client(host(11), async {
+        sleep(Duration::from_secs(20)).await;
+        turmoil::partition(host(1), host(3));
+        sleep(Duration::from_secs(5)).await;
+        turmoil::repair(host(1), host(3));
+        sleep(Duration::from_secs(40)).await;
+        let outcome = Session::default().add(address(3), 5).await;
+        assert_eq!(outcome, Outcome::Done("the sum is 5".into()));
+        Ok(())
+    });
+    sim.run()
+}
+
+#[test]
 fn an_addition_whose_answer_is_lost_counts_once() -> turmoil::Result {
     let mut sim = cluster::new(1);
     sim.client(host(11), async {
@@ -40,6 +56,26 @@ fn an_addition_whose_answer_is_lost_counts_once() -> turmoil::Result {
         });
         let outcome = session.add(address(1), 5).await;
         assert_ne!(outcome, Outcome::Unknown, "no retry within RETRY_FOR");
+        assert_eq!(outcome, Outcome::Done("the sum is 10".into()));
+        Ok(())
+    });
+    sim.run()
+}
+
+#[test]
+fn a_retry_counts_once_under_a_new_leader() -> turmoil::Result {
+    let mut sim = cluster::new(1);
+    sim.client(host(11), async {
+        sleep(Duration::from_secs(20)).await;
+        let mut session = Session::default();
+        session.add(address(2), 5).await;
+        turmoil::partition_oneway(host(1), host(11));
+        tokio::spawn(async {
+            sleep(Duration::from_secs(1)).await;
+            turmoil::hold(host(1), host(2));
+            turmoil::hold(host(1), host(3));
+        });
+        let outcome = session.add(address(2), 5).await;
         assert_eq!(outcome, Outcome::Done("the sum is 10".into()));
         Ok(())
     });
