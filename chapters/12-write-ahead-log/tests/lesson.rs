@@ -188,7 +188,9 @@ fn reopen(file: &[u8], saved: &MemoryStorage) -> Result {
 
 /// Fails if the fault is in what was written, and not in the code that reads the log.
 fn check_record(written: &[u8], entry: &Entry, saved: &MemoryStorage) -> Result {
-    let (_, decoded) = contents::decode(&contents::encode(member(1), saved)?)?;
+    let encoded = contents::encode(member(1), saved)?;
+    let (_, decoded) = contents::decode(&encoded)?;
+    restarting::check_decoding(&encoded, &decoded)?;
     if summary(&decoded)? != summary(saved)? {
         violation(
             "11a The disk",

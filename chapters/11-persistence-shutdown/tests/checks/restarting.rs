@@ -4,7 +4,8 @@ use std::fs;
 
 use harness::free_address;
 use lesson::{
-    Cluster, Entry, MemoryStorage, Message, MessageBody, Payload, Result, Subject, claim, ensure,
+    Cluster, Entry, HardState, MemoryStorage, Message, MessageBody, Payload, Result, Snapshot,
+    Storage, Subject, claim, ensure, violation,
 };
 use lesson_std::power::{self, Files};
 
@@ -13,7 +14,8 @@ use crate::network_node::{Tested, member};
 use crate::persistence::Home;
 use crate::program::disk::Disk;
 use crate::program::node::Node;
-use crate::program::record;
+use crate::program::protocol::Member;
+use crate::program::{record, wire};
 use crate::restarts;
 
 impl Home {
@@ -32,7 +34,36 @@ impl Home {
 }
 
 pub(crate) fn read_back(home: &Home) -> Result<MemoryStorage> {
-    Ok(Disk::open(home.data().as_ref())?.storage.clone())
+    let file = fs::read(home.file())?;
+    let storage = Disk::open(home.data().as_ref())?.storage.clone();
+    if let Some((payload, [])) = record::unseal(&file) {
+        check_decoding(payload, &storage)?;
+    }
+    Ok(storage)
+}
+
+/// Fails if `payload` holds something that `decoded` lacks: the fault is then not in the writing.
+pub(crate) fn check_decoding(payload: &[u8], decoded: &MemoryStorage) -> Result {
+    type Contents = (Member, Snapshot, Vec<Entry>, HardState);
+    // A correct program may have a format of its own.
+    let contents = wire::decode::<Contents>(payload).ok();
+    let is_exact = |it: &Contents| wire::encode(it).is_ok_and(|bytes| bytes == payload);
+    let Some((_, _, entries, hard_state)) = contents.filter(is_exact) else {
+        return Ok(());
+    };
+    let last = decoded.last_index()?;
+    let (what, call) = if decoded.hard_state().term < hard_state.term {
+        (format!("term {}", hard_state.term), "set_hard_state")
+    } else if let Some(entry) = entries.iter().find(|it| it.index > last) {
+        (format!("entry {}", entry.index), "append")
+    } else {
+        return Ok(());
+    };
+    let why = format!("The file holds {what}, but a node that restarts from it does not.");
+    violation(
+        "11b Reading the file",
+        format!("{why} Does `contents::decode` call `{call}`?"),
+    )
 }
 
 fn power_failure(node: &mut Tested) -> Result {

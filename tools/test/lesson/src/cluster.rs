@@ -147,10 +147,17 @@ impl<N: Subject> Cluster<N> {
             );
         }
         if let Some(disk) = member.node.disk()
-            && let Some(lost) = promises::lost(&member.storage, &after_power_failure(&disk))?
+            && let durable = after_power_failure(&disk)
+            && let Some(lost) = promises::lost(&member.storage, &durable)?
         {
             let why = format!("If the power fails after its turn, node {id} forgets {lost}.");
-            violation("11a The disk", format!("{why} {DISK_ADVICE}"));
+            let (held, kept) = (member.storage.hard_state(), durable.hard_state());
+            let advice = if (held.term, held.vote) == (kept.term, kept.vote) {
+                ENTRIES_ADVICE
+            } else {
+                DISK_ADVICE
+            };
+            violation("11a The disk", format!("{why} {advice}"));
         }
         Ok(result)
     }
@@ -264,6 +271,9 @@ impl<N: Subject> Member<N> {
     }
 }
 
+const ENTRIES_ADVICE: &str = "Its term and its vote are safe. A `Ready` can have entries but no \
+    hard state, so does `turn` call `save` after the `if let`, and not inside it? Does `save` \
+    write all entries whenever `must_sync` is set?";
 const DISK_ADVICE: &str = "Is everything written to the current file, and read back at a restart? \
     Is the file synced after each write, and its directory after each rename?";
 

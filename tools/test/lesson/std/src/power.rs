@@ -41,7 +41,7 @@ pub fn durable(directory: &Path) -> Result<Files> {
         };
         if cfg!(unix) && !names.contains_key(&directory) {
             let why = "A power failure can lose the node's new directory. Sync its parent.";
-            violation("11b One directory, one process", why);
+            violation("11a A file that is replaced", why);
         }
         let inside = names
             .iter()
