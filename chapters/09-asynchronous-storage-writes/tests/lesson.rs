@@ -164,7 +164,7 @@ fn the_followers_commit_while_the_disk_of_the_leader_is_stalled() {
 
 fn stalled_leader() {
     write_order();
-    claim("09 Handling the results", || {
+    claim("09 The leader's disk is busy", || {
         let mut cluster = program::cluster::Cluster::new(3)?;
         cluster.bootstrap()?;
         for id in [2, 3] {
