@@ -6,14 +6,18 @@ use std::path::Path;
 use start::{Page, Replay, find_repository};
 
 const OPTIONAL: &str = "**This page is optional.**";
-const LAST_PAGE: &str = "11b";
+const SHORTCUT: &str = "{#shortcut}";
+const LAST_PAGE: &str = "11d";
 
-/// The `sh` block in the rest of the section, as a terminal block.
-fn shortcut(after_notice: &str) -> String {
-    let section = after_notice.lines().take_while(|it| !it.starts_with("## "));
-    let block = section.skip_while(|it| *it != "```sh").skip(1);
-    let commands: Vec<_> = block.take_while(|it| *it != "```").collect();
-    format!("```console,terminal=1\n$ {}\n```\n", commands.join("\n$ "))
+/// Turns the `sh` block of the page's shortcut section into a terminal block, so that it is replayed.
+fn with_shortcut_taken(text: &str) -> Option<String> {
+    let (before, rest) = text.split_once(SHORTCUT)?;
+    let (prose, rest) = rest.split_once("```sh\n")?;
+    let (commands, after) = rest.split_once("\n```")?;
+    let commands = commands.replace('\n', "\n$ ");
+    Some(format!(
+        "{before}{prose}```console,terminal=1\n$ {commands}\n```{after}"
+    ))
 }
 
 #[test]
@@ -25,10 +29,13 @@ fn skipping_the_optional_pages_gives_the_same_program() {
     for mut page in Page::all(root).unwrap() {
         thorough.follow(&page).unwrap();
         let text = fs::read_to_string(root.join(&page.file)).unwrap();
-        if let Some((_, rest)) = text.split_once(OPTIONAL) {
+        if text.contains(OPTIONAL) {
+            skipped.push(page.name);
+            continue;
+        }
+        if let Some(text) = with_shortcut_taken(&text) {
             page.file = scratch.path().join(&page.name).display().to_string();
-            fs::write(&page.file, shortcut(rest)).unwrap();
-            skipped.push(page.name.clone());
+            fs::write(&page.file, text).unwrap();
         }
         hurried.follow(&page).unwrap();
         if page.name == LAST_PAGE {
