@@ -65,7 +65,7 @@ impl Client {
             }
             Some(Outcome::Failed(why)) => {
                 ledger.refuse(request);
-                self.end(format!("failed: {why:.200}"), None);
+                self.end(format!("failed: {:.200}", testbed::reason(&why)), None);
             }
             Some(_) => self.give_up(),
         }

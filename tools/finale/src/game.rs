@@ -4,7 +4,7 @@ use std::fmt::Write;
 use std::thread;
 use std::time::{Duration, Instant};
 
-use testbed::{Cluster, Node, Program, State};
+use testbed::{Cluster, Program, State};
 use toolkit::failure::Failure;
 
 use crate::clients::Client;
@@ -64,8 +64,7 @@ impl<'a> Game<'a> {
         for id in 1..=NODES {
             self.cluster.add()?;
             self.wait_for(&format!("node {id} to become a voter"), |game| {
-                let knows = |node: &Node| node.current().is_some_and(|it| it.voters.contains(&id));
-                game.leader().is_some() && game.cluster.nodes().iter().all(knows)
+                game.cluster.is_complete()
             })?;
         }
         Ok(())

@@ -147,7 +147,7 @@ impl Player<'_, '_> {
         let event = match call.poll()? {
             None => return Ok(()),
             Some(Outcome::Done(_)) => format!("node {id} has left"),
-            Some(Outcome::Failed(why)) => format!("node {id} stays: {why}"),
+            Some(Outcome::Failed(why)) => format!("node {id} stays: {}", testbed::reason(&why)),
             Some(_) => format!("no answer: node {id} may or may not leave"),
         };
         self.game.timeline.note(&event);

@@ -46,6 +46,12 @@ impl From<Failure> for Stop {
     }
 }
 
+impl From<testbed::Error> for Stop {
+    fn from(error: testbed::Error) -> Self {
+        Stop::error(error.to_string())
+    }
+}
+
 impl From<io::Error> for Stop {
     fn from(error: io::Error) -> Self {
         if error.kind() == io::ErrorKind::BrokenPipe || toolkit::process::was_interrupted() {

@@ -5,10 +5,9 @@ use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use harness::{Ports, Process};
-use toolkit::failure::Failure;
 
-use crate::program::{failed, last_words, printable};
-use crate::{Call, Outcome, Program, Status, group};
+use crate::program::{crashed, last_words, printable};
+use crate::{Call, Error, Outcome, Program, Status, group};
 
 const STATUS_INTERVAL: Duration = Duration::from_millis(150);
 /// A node that leaves a question open for this long is shown as silent.
@@ -91,22 +90,20 @@ impl Node {
         }
     }
 
-    fn start(&mut self, program: &Program, arguments: &str) -> Result<(), Failure> {
+    fn start(&mut self, program: &Program, arguments: &str) -> Result<(), Error> {
         self.kill();
         self.process = Some(program.serve(arguments, &self.output)?);
         (self.state, self.asked) = (State::Starting, Instant::now());
         Ok(())
     }
 
-    fn poll(&mut self, program: &Program) -> Result<(), Failure> {
+    fn poll(&mut self, program: &Program) -> Result<(), Error> {
         if let Some(exit) = self.process.as_mut().and_then(Process::exit_status) {
             let output = printable(&fs::read(&self.output_path).unwrap_or_default());
-            let (id, words) = (self.id, last_words(&output));
-            let why = format!("node {id} ended unexpectedly ({exit}). {words}");
-            return Err(Failure::Failed(why));
+            return Err(crashed(&format!("node {}", self.id), exit, &output));
         }
-        if self.output.metadata().map_err(failed)?.len() > MAX_OUTPUT {
-            self.output.set_len(0).map_err(failed)?;
+        if self.output.metadata()?.len() > MAX_OUTPUT {
+            self.output.set_len(0)?;
         }
         let Some(question) = &mut self.question else {
             if self.is_running() && self.asked.elapsed() >= STATUS_INTERVAL {
@@ -128,9 +125,9 @@ impl Node {
     }
 }
 
-fn unreadable(output: &str) -> Failure {
+fn unreadable(output: &str) -> Error {
     let (example, words) = (Status::EXAMPLE, last_words(output));
-    Failure::Failed(format!(
+    Error::Program(format!(
         "`status` must print a line like `{example}`. {words}"
     ))
 }
@@ -140,6 +137,8 @@ pub struct Cluster<'a> {
     program: &'a Program,
     nodes: Vec<Node>,
     ports: Ports,
+    /// The addresses of wiped nodes, with that of node 1 last.
+    vacated: Vec<String>,
 }
 
 impl<'a> Cluster<'a> {
@@ -149,14 +148,15 @@ impl<'a> Cluster<'a> {
             program,
             nodes: Vec::new(),
             ports: Ports::reserve(),
+            vacated: Vec::new(),
         }
     }
 
     /// Starts the next node. The first one founds the cluster, and the others join through it.
-    pub fn add(&mut self) -> Result<(), Failure> {
+    pub fn add(&mut self) -> Result<(), Error> {
         let id = self.nodes.len() + 1;
-        let address = self.ports.next_address();
-        let address = address.ok_or_else(|| Failure::Failed("no port is free".into()))?;
+        let address = self.vacated.pop().or_else(|| self.ports.next_address());
+        let address = address.ok_or_else(|| Error::Machine("no port is free".into()))?;
         let arguments = match self.nodes.first() {
             Some(via) => format!("join {address} node-{id} --id {id} --via {}", via.address),
             None => format!("bootstrap {address} node-{id}"),
@@ -171,12 +171,28 @@ impl<'a> Cluster<'a> {
             process: None,
             question: None,
             asked: Instant::now(),
-            output: output.map_err(|error| Failure::file("create", &output_path, &error))?,
+            output: output?,
             output_path,
         };
         node.start(self.program, &arguments)?;
         self.nodes.push(node);
         Ok(())
+    }
+
+    /// Kills all nodes, and deletes their directories. New nodes get the same ids and addresses.
+    pub fn wipe(&mut self) -> Result<(), Error> {
+        self.kill_all();
+        while let Some(node) = self.nodes.pop() {
+            fs::remove_dir_all(self.program.folder().join(format!("node-{}", node.id)))?;
+            self.vacated.push(node.address);
+        }
+        Ok(())
+    }
+
+    /// Whether there is a leader, and every node counts every node as a voter.
+    pub fn is_complete(&self) -> bool {
+        let voters = |node: &Node| node.current().map_or(0, |it| it.voters.len());
+        self.leader().is_some() && self.nodes.iter().all(|it| voters(it) == self.nodes.len())
     }
 
     /// In the order of their ids.
@@ -206,13 +222,13 @@ impl<'a> Cluster<'a> {
 
     /// Starts a node from its directory, after killing it if necessary. With `via`, it asks the
     /// node at that address to admit it again.
-    pub fn restart(&mut self, id: usize, via: Option<&str>) -> Result<(), Failure> {
+    pub fn restart(&mut self, id: usize, via: Option<&str>) -> Result<(), Error> {
         let via = via.map(|it| format!(" --via {it}")).unwrap_or_default();
         self.nodes[id - 1].start(self.program, &format!("restart node-{id}{via}"))
     }
 
     /// Updates each node's state and status. A node that has exited is an error.
-    pub fn poll(&mut self) -> Result<(), Failure> {
+    pub fn poll(&mut self) -> Result<(), Error> {
         self.nodes
             .iter_mut()
             .try_for_each(|it| it.poll(self.program))

@@ -48,10 +48,15 @@ fn start_in(_group: u32, _command: &mut Command) -> io::Result<Process> {
 
 #[cfg(unix)]
 pub(crate) fn set_paused(process: &Process, paused: bool) {
-    use rustix::process::{Pid, Signal, kill_process};
+    use rustix::process::{Pid, Signal, WaitId, WaitIdOptions, kill_process, waitid};
     let signal = if paused { Signal::STOP } else { Signal::CONT };
     // If the process has exited, the next poll reports that.
-    let _ = kill_process(Pid::from_child(process), signal);
+    let pid = Pid::from_child(process);
+    if kill_process(pid, signal).is_ok() && paused {
+        // On a busy machine, some threads run on for a while after the signal is sent.
+        let options = WaitIdOptions::STOPPED | WaitIdOptions::EXITED | WaitIdOptions::NOWAIT;
+        let _ = waitid(WaitId::Pid(pid), options);
+    }
 }
 
 #[cfg(not(unix))]

@@ -7,11 +7,13 @@
 
 mod build;
 mod cluster;
+mod error;
 mod group;
 mod program;
 mod status;
 
 pub use build::build;
 pub use cluster::{Cluster, Node, State};
-pub use program::{Call, Outcome, Program};
+pub use error::Error;
+pub use program::{Call, Outcome, Program, reason};
 pub use status::{Status, number_after};

@@ -1,15 +1,16 @@
 //! Starts the reader's program, as a node or as a client.
 
 use std::fs::{self, File};
-use std::io::{self, Read};
+use std::io::Read;
 use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
+use std::process::{Command, ExitStatus, Stdio};
 use std::time::{Duration, Instant};
 
 use harness::Process;
 use tempfile::TempDir;
 use toolkit::failure::Failure;
 
+use crate::Error;
 use crate::group::Group;
 
 /// The most bytes that are read from each output of a client.
@@ -27,7 +28,7 @@ impl Program {
     /// Creates a new folder in `parent`, with a copy of `executable`, so that compiling the crate
     /// again does not change a cluster that is running.
     pub fn new(executable: &Path, parent: &Path) -> Result<Self, Failure> {
-        let group = Group::new().map_err(failed)?;
+        let group = Group::new().map_err(|error| Failure::Failed(error.to_string()))?;
         let folder = fs::create_dir_all(parent)
             .and_then(|()| TempDir::with_prefix_in("cluster-", parent))
             .map_err(|error| Failure::file("create a folder in", parent, &error))?;
@@ -53,7 +54,7 @@ impl Program {
     }
 
     /// Starts a client. `arguments` are separated by spaces.
-    pub fn call(&self, arguments: &str) -> Result<Call, Failure> {
+    pub fn call(&self, arguments: &str) -> Result<Call, Error> {
         Ok(Call {
             process: self.start(arguments, Stdio::piped(), Stdio::piped())?,
             arguments: arguments.to_owned(),
@@ -61,18 +62,18 @@ impl Program {
         })
     }
 
-    pub(crate) fn serve(&self, arguments: &str, output: &File) -> Result<Process, Failure> {
-        let output = || output.try_clone().map(Stdio::from).map_err(failed);
+    pub(crate) fn serve(&self, arguments: &str, output: &File) -> Result<Process, Error> {
+        let output = || output.try_clone().map(Stdio::from);
         self.start(arguments, output()?, output()?)
     }
 
-    fn start(&self, arguments: &str, stdout: Stdio, stderr: Stdio) -> Result<Process, Failure> {
+    fn start(&self, arguments: &str, stdout: Stdio, stderr: Stdio) -> Result<Process, Error> {
         let mut command = Command::new(&self.executable);
         command.args(arguments.split(' ')).current_dir(&self.folder);
         // A backtrace would push the panic's message out of the lines that we quote.
         command.env("RUST_BACKTRACE", "0");
         let started = self.group.start(command.stdout(stdout).stderr(stderr));
-        started.map_err(failed)
+        Ok(started?)
     }
 }
 
@@ -82,7 +83,7 @@ impl Program {
 pub enum Outcome {
     /// Exit code 0, with this output.
     Done(String),
-    /// Exit code 1: the request had no effect, for this reason.
+    /// Exit code 1: the request had no effect. This is the standard error.
     Failed(String),
     /// Exit code 3: the request may or may not take effect.
     Unknown,
@@ -102,34 +103,25 @@ impl Call {
     }
 
     /// Returns `None` while the client runs. An exit code that is no [`Outcome`] is an error.
-    pub fn poll(&mut self) -> Result<Option<Outcome>, Failure> {
-        let Some(exit) = self.process.try_wait().map_err(failed)? else {
+    pub fn poll(&mut self) -> Result<Option<Outcome>, Error> {
+        let Some(exit) = self.process.try_wait()? else {
             return Ok(None);
         };
         let stdout = read(self.process.stdout.take())?;
         let stderr = read(self.process.stderr.take())?;
         match exit.code() {
             Some(0) => Ok(Some(Outcome::Done(stdout))),
-            Some(1) => {
-                let reason = stderr.lines().last().unwrap_or_default();
-                let reason = reason.trim_start_matches("error: ");
-                Ok(Some(Outcome::Failed(reason.to_owned())))
-            }
+            Some(1) => Ok(Some(Outcome::Failed(stderr))),
             Some(3) => Ok(Some(Outcome::Unknown)),
-            _ => Err(Failure::Failed(format!(
-                "your program ended unexpectedly ({exit}), when run with `{}`. {}",
-                self.arguments,
-                last_words(&stderr)
-            ))),
+            _ => Err(crashed(&format!("`{}`", self.arguments), exit, &stderr)),
         }
     }
 }
 
-fn read(pipe: Option<impl Read>) -> Result<String, Failure> {
+fn read(pipe: Option<impl Read>) -> Result<String, Error> {
     let mut bytes = Vec::new();
     if let Some(pipe) = pipe {
-        let read = pipe.take(MAX_OUTPUT).read_to_end(&mut bytes);
-        read.map_err(failed)?;
+        pipe.take(MAX_OUTPUT).read_to_end(&mut bytes)?;
     }
     Ok(printable(&bytes))
 }
@@ -151,7 +143,18 @@ pub(crate) fn last_words(output: &str) -> String {
     format!("Its last lines:\n{}", lines.concat())
 }
 
-#[expect(clippy::needless_pass_by_value, reason = "for `map_err`")]
-pub(crate) fn failed(error: io::Error) -> Failure {
-    Failure::Failed(error.to_string())
+/// Shortens the text of an [`Outcome::Failed`] to its last line.
+pub fn reason(stderr: &str) -> &str {
+    let line = stderr.lines().last().unwrap_or_default();
+    line.trim_start_matches("error: ")
+}
+
+pub(crate) fn crashed(who: &str, exit: ExitStatus, output: &str) -> Error {
+    let why = format!("{who} ended unexpectedly ({exit}).\n{}", last_words(output));
+    // SIGKILL comes from outside, as when the machine runs out of memory.
+    #[cfg(unix)]
+    if std::os::unix::process::ExitStatusExt::signal(&exit) == Some(9) {
+        return Error::Machine(why);
+    }
+    Error::Program(why)
 }
