@@ -4,6 +4,7 @@
 //! the [`Sources`] at that point. `cargo start` writes them for a reader, and `cargo sync-chapters`
 //! into `chapters/`. [`Chapter`] says which crate a chapter works on.
 
+pub mod bank;
 mod chapter;
 pub mod listing;
 mod page;

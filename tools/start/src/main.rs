@@ -5,16 +5,21 @@ mod relocate;
 use std::env;
 use std::fs;
 use std::io::{self, Write};
-use std::path::{Path, PathBuf};
+use std::path::{Component, Path, PathBuf};
 use std::process::ExitCode;
 
-use start::{Chapter, MINE, Page, Replay, Sources};
+use start::{Chapter, MINE, Page, Replay, Sources, bank};
+
+/// The folders that students hand in, and one for our bank that they do not.
+const HANDED_IN: [&str; 2] = [MINE, "exercises"];
+const SOLUTION_FOLDER: &str = "target/bank-solution";
 
 const USAGE: &str = "Usage: cargo start CHAPTER [FOLDER] [--finished]";
 
 const HELP: &str = "\
 Arguments:
-  CHAPTER     The number of a chapter, from 01 to 19, or one of its pages, such as 18b
+  CHAPTER     The number of a chapter, from 01 to 19, or one of its pages, such as 18b,
+              or `bank` for the project after chapter 11
   FOLDER      A new or empty folder [default: the one in mine/ that the chapter uses]
               A path that begins with mine/ always starts in the repository's folder
 
@@ -25,6 +30,8 @@ Options:
 Examples:
   cargo start 05                          begin the book at chapter 05
   cargo start 05 mine/theirs --finished   get a crate to compare with your own
+  cargo start bank                        copy your finished mine/small, or ours, to mine/bank
+  cargo start bank --finished             write our bank to target/bank-solution
 
 The exit code is 1 if the crate cannot be written, and 2 if the arguments are wrong.";
 
@@ -40,7 +47,7 @@ impl From<io::Error> for Failure {
 }
 
 struct Request {
-    /// A chapter or a page, as in `05` or `18b`.
+    /// A chapter or a page, as in `05` or `18b`, or else `bank`.
     name: String,
     folder: Option<PathBuf>,
     finished: bool,
@@ -113,7 +120,7 @@ fn select(pages: &[Page], name: &str) -> Result<(usize, usize), Failure> {
         Failure::Usage(match name {
             "17" => "chapter 17 has no crate for you to write: it runs raft-kv".into(),
             _ => format!(
-                "`{name}` is not a chapter or one of these pages: {}",
+                "`{name}` is not a chapter, `bank` or one of these pages: {}",
                 names.join(" ")
             ),
         })
@@ -125,6 +132,9 @@ fn run(request: &Request) -> Result<String, Failure> {
     let here = env::current_dir().and_then(fs::canonicalize);
     let here = here.map_err(failed("cannot find the current folder"))?;
     let repository = start::find_repository(&here)?;
+    if request.name == "bank" {
+        return start_bank(request, &here, repository);
+    }
     let (pages, name) = (Page::all(repository)?, &request.name);
     let (first, last) = select(&pages, name)?;
     let chapter = pages[first].chapter;
@@ -148,32 +158,102 @@ fn run(request: &Request) -> Result<String, Failure> {
         }
     };
     let sources = replay.sources(usual)?;
-    let mut folder = request.folder.clone().unwrap_or_else(|| usual.into());
-    // The pages' commands must not create `mine/small/mine/fresh`.
-    if folder.starts_with(MINE) {
-        let depth = here.components().count() - repository.components().count();
-        folder = Path::new(&"../".repeat(depth)).join(folder);
-    }
-    let shown = folder.display().to_string();
-    if !is_free(&folder) {
-        let flag = if request.finished { " --finished" } else { "" };
+    let folder = destination(request, usual, &here, repository);
+    let spare = format!("{}-{name}", chapter.crate_folder());
+    require_free(&folder, request, &free_folder(&spare, repository))?;
+    let next = deliver(sources, repository, &folder)?;
+    let moment = if request.finished { "end" } else { "start" };
+    Ok(format!(
+        "{} is the crate as it stands at the {moment} of chapter {name}. \
+         Build it, and continue from there:\n\n{next}",
+        folder.display()
+    ))
+}
+
+fn start_bank(request: &Request, here: &Path, repository: &Path) -> Result<String, Failure> {
+    let usual = if request.finished {
+        SOLUTION_FOLDER
+    } else {
+        bank::FOLDER
+    };
+    let folder = destination(request, usual, here, repository);
+    let shown = folder.display();
+    let is_in =
+        |name: &&str| resolve(here, &folder).starts_with(resolve(repository, name.as_ref()));
+    if request.finished
+        && let Some(name) = HANDED_IN.into_iter().find(is_in)
+    {
         return Err(Failure::Failed(format!(
-            "{shown} already exists, and your work is never overwritten. \
-             Rename it, or choose another folder:\n\n    cargo start {name} {}{flag}",
-            free_folder(&format!("{}-{name}", chapter.crate_folder()), repository)
+            "in {name}/, our solution could be handed in as your work. \
+             To write it to {SOLUTION_FOLDER}, run:\n\n    cargo start bank --finished"
         )));
     }
-    let up =
-        write(sources, repository, &folder).map_err(failed(&format!("cannot write {shown}")))?;
+    let spare = way_up(here, repository) + &free_folder(usual, repository);
+    require_free(&folder, request, &spare)?;
+    let (sources, about) = if request.finished {
+        let about = format!("our solution, which {} explains.", bank::SOLUTION_PAGE);
+        (bank::solution(repository)?, about)
+    } else {
+        let (sources, origin) = bank::starter(repository)?;
+        let parser = "The new src/order.rs says at its top how to connect it.";
+        (sources, format!("{origin}\n\n{parser}"))
+    };
+    let next = deliver(sources, repository, &folder)?;
+    Ok(format!("{shown} is {about} Build the crate:\n\n{next}"))
+}
 
-    let moment = if request.finished { "end" } else { "start" };
+/// Returns the folder to write, as seen from `here`. `usual` is relative to the repository.
+fn destination(request: &Request, usual: &str, here: &Path, repository: &Path) -> PathBuf {
+    let root = PathBuf::from(way_up(here, repository));
+    match &request.folder {
+        // The pages' commands must not create `mine/small/mine/fresh`.
+        Some(folder) if folder.starts_with(MINE) => root.join(folder),
+        Some(folder) => folder.clone(),
+        None => root.join(usual),
+    }
+}
+
+fn way_up(here: &Path, repository: &Path) -> String {
+    "../".repeat(here.components().count() - repository.components().count())
+}
+
+/// Makes `path` canonical, although it may not exist yet.
+fn resolve(base: &Path, path: &Path) -> PathBuf {
+    let mut resolved = base.to_owned();
+    for part in path.components() {
+        if part == Component::ParentDir {
+            resolved.pop();
+        } else {
+            resolved.push(part);
+        }
+        resolved = resolved.canonicalize().unwrap_or(resolved);
+    }
+    resolved
+}
+
+fn require_free(folder: &Path, request: &Request, spare: &str) -> Result<(), Failure> {
+    if is_free(folder) {
+        return Ok(());
+    }
+    let (shown, name) = (folder.display(), &request.name);
+    let flag = if request.finished { " --finished" } else { "" };
+    Err(Failure::Failed(format!(
+        "{shown} already exists, and your work is never overwritten. \
+         Rename it, or choose another folder:\n\n    cargo start {name} {spare}{flag}"
+    )))
+}
+
+/// Writes the crate, and returns the instructions for building it.
+fn deliver(sources: Sources, repository: &Path, folder: &Path) -> Result<String, Failure> {
+    let shown = folder.display().to_string();
+    let up =
+        write(sources, repository, folder).map_err(failed(&format!("cannot write {shown}")))?;
     let quote = if shown.contains(' ') { "\"" } else { "" };
     let note = up.map_or_else(String::new, |up| {
         format!("\n\nWhere a page has `../../` in Cargo.toml, write `{up}` instead.")
     });
     Ok(format!(
-        "{shown} is the crate as it stands at the {moment} of chapter {name}. \
-         Build it, and continue from there:\n\n    cd {quote}{shown}{quote}\n    cargo build{note}"
+        "    cd {quote}{shown}{quote}\n    cargo build{note}"
     ))
 }
 
@@ -181,7 +261,7 @@ fn run(request: &Request) -> Result<String, Failure> {
 fn write(mut sources: Sources, repository: &Path, folder: &Path) -> io::Result<Option<String>> {
     // Cargo keeps the versions that the book was tested with, and drops the unused entries.
     let lock = fs::read_to_string(repository.join("Cargo.lock"))?;
-    sources.files.insert("Cargo.lock".into(), lock);
+    sources.files.entry("Cargo.lock".into()).or_insert(lock);
     sources
         .files
         .insert(".gitignore".into(), "/data\n/target\n".into());

@@ -18,11 +18,12 @@ pub(crate) fn relocate(sources: &mut Sources, folder: &Path, repository: &Path) 
         Err(_) => format!("{}/", for_toml(repository)),
     };
     let manifest = sources.files.get_mut("Cargo.toml")?;
-    // The table comes first, because the pages add dependencies at the end of the file.
-    *manifest = format!(
-        "# This crate is not a member of any workspace around it.\n[workspace]\n\n{}",
-        manifest.replace(&format!("\"{UP}"), &format!("\"{up}"))
-    );
+    *manifest = manifest.replace(&format!("\"{UP}"), &format!("\"{up}"));
+    if !manifest.lines().any(|line| line.starts_with("[workspace]")) {
+        // The table comes first, because the pages add dependencies at the end of the file.
+        let table = "# This crate is not a member of any workspace around it.\n[workspace]\n\n";
+        manifest.insert_str(0, table);
+    }
     // Outside a class's offline copy, cargo does not see the setting that names its dependencies.
     if repository.join("vendor").is_dir() && !folder.starts_with(repository) {
         let config = format!(

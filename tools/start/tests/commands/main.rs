@@ -1,5 +1,6 @@
 //! Runs both commands in a small repository, and replays the book's main path.
 
+mod bank;
 mod main_path;
 mod repository;
 mod start;
