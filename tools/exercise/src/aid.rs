@@ -14,7 +14,7 @@ use catalogue::{COURSE, Task};
 use crate::check::Workspace;
 use crate::course::{Language, Tool, translated};
 use crate::failure::Failure;
-use crate::progress::Status;
+use crate::progress::{Progress, Status};
 use crate::say;
 use crate::text;
 use crate::words::indented;
@@ -28,16 +28,27 @@ pub(crate) fn hint(workspace: &Workspace, tasks: &[&Task]) -> Result<(), Failure
     else {
         return Ok(());
     };
-    let all = &task.about.hints;
-    let before = workspace.progress.hints(task)?.min(all.len());
+    let solution = format!("`cargo exercise solution {}` shows a solution", task.id());
+    let (key, all) = (task.key(), hints_of(task, None));
+    next_hint(&workspace.progress, &key, &task.heading(), &all, &solution)
+}
+
+/// Shows one more of `all` than last time. `solution` says where to look after the last one.
+pub(crate) fn next_hint(
+    progress: &Progress,
+    key: &str,
+    heading: &str,
+    all: &[String],
+    solution: &str,
+) -> Result<(), Failure> {
+    let before = progress.hints(key)?.min(all.len());
     let given = all.len().min(before + 1);
-    workspace.progress.set_hints(task, given)?;
-    say_hints(task, given, None);
-    let id = task.id();
+    progress.set_hints(key, given)?;
+    say_hints(heading, all, given);
     if before == all.len() {
-        say!("There are no more hints. `cargo exercise solution {id}` shows a solution.");
+        say!("There are no more hints. {solution}.");
     } else if given == all.len() {
-        say!("That was the last hint. `cargo exercise solution {id}` shows a solution.");
+        say!("That was the last hint. {solution}.");
     } else {
         say!("Run the same command again for the next hint.");
     }
@@ -46,7 +57,7 @@ pub(crate) fn hint(workspace: &Workspace, tasks: &[&Task]) -> Result<(), Failure
 
 /// Shows the first `count` hints of a stage, without recording that.
 pub(crate) fn first_hints(tool: Tool, stage: &Task, count: usize, language: Option<&Language>) {
-    say_hints(stage, count, language);
+    say_hints(&stage.heading(), &hints_of(stage, language), count);
     let (tool, id) = (tool.as_typed(), stage.id());
     let option = language.map(Language::option).unwrap_or_default();
     if count < stage.about.hints.len() {
@@ -61,15 +72,18 @@ pub(crate) fn first_hints(tool: Tool, stage: &Task, count: usize, language: Opti
     }
 }
 
-fn say_hints(task: &Task, count: usize, language: Option<&Language>) {
-    let all = &task.about.hints;
-    say!("{}\n", task.heading());
+fn hints_of(task: &Task, language: Option<&Language>) -> Vec<String> {
+    let hints = task.about.hints.iter();
+    if task.is_stage() {
+        hints.map(|it| translated(it, language)).collect()
+    } else {
+        hints.cloned().collect()
+    }
+}
+
+fn say_hints(heading: &str, all: &[String], count: usize) {
+    say!("{heading}\n");
     for (number, hint) in (1..=count).zip(all) {
-        let hint = if task.is_stage() {
-            &translated(hint, language)
-        } else {
-            hint
-        };
         say!("Hint {number} of {}:\n{}\n", all.len(), indented(hint, 2));
     }
 }

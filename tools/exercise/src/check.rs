@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use catalogue::{Chapter, Task};
 
+use crate::bank;
 use crate::claims::{self, LIMIT, Outcome, Tried};
 use crate::compile::{self, Compiled, Place};
 use crate::copy;
@@ -58,7 +59,7 @@ impl Workspace {
             say!("{title}");
             for task in tasks {
                 let status = self.progress.status(task)?;
-                let hints = match self.progress.hints(task)? {
+                let hints = match self.progress.hints(&task.key())? {
                     0 => String::new(),
                     given => format!(", {given} of {} hints used", task.about.hints.len()),
                 };
@@ -75,6 +76,9 @@ impl Workspace {
                 done += usize::from(status == Status::Done);
                 all += 1;
             }
+        }
+        if self.root.join(bank::PAGE).is_file() {
+            bank::list();
         }
         say!("\n{done} of {all} done.");
         let tasks = self.chapters.iter().flat_map(Chapter::current_tasks);

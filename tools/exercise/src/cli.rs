@@ -10,6 +10,7 @@ use lexopt::{Arg, ValueExt as _};
 use start::Chapter;
 
 use crate::aid;
+use crate::bank::{self, Milestone};
 use crate::check::{self, Workspace};
 use crate::course::{self, Language, Program, Tool};
 use crate::failure::Failure;
@@ -36,6 +37,9 @@ usage: cargo exercise [list]            lists all tasks with your progress
                                         or the one in mine/ that you are in, or the one that the
                                         chapter uses; NN can also be a sitting, such as 10b;
                                         05-stories to 09-stories also run your stories
+       cargo exercise test bank [FOLDER]
+                                        judges your bank: FOLDER, or the one in mine/ that you
+                                        are in, or mine/bank; bank.1 judges one milestone
        cargo exercise new LANGUAGE DIR  writes the course's starter for python or go into DIR
 
 for teachers:
@@ -57,6 +61,7 @@ for authors:
 TASK is a chapter, such as 01, or one of its tasks by number or name: 01.2, 01.prediction.
 The stages of the course \"Write Raft yourself\" are raft.1 to raft.6, and raft is the first
 that is not done. Resetting a stage puts the solution to the stage before it into your file.
+The milestones of the project \"Your own bank\" are bank.1 to bank.5, and each has hints.
 
 options:
   --yes            answers yes to all questions
@@ -165,6 +170,8 @@ enum Command {
     Verify(Vec<String>),
     Grade(PathBuf, Vec<String>),
     Test(Chapter, Option<PathBuf>),
+    TestBank(Vec<Milestone>, Option<PathBuf>),
+    HintBank(Milestone),
     GradeCrates(PathBuf, Chapter),
     Offline(PathBuf),
 }
@@ -404,6 +411,10 @@ fn run_for_rust(command: Command, options: &Options) -> Result<(), Failure> {
             let limit = options.limit.unwrap_or(GRADING_LIMIT);
             verdict(lesson::test(&root, chapter, folder.as_deref(), limit)?)
         }
+        Command::TestBank(milestones, folder) => {
+            verdict(bank::test(&root, &milestones, folder.as_deref())?)
+        }
+        Command::HintBank(milestone) => bank::hint(&workspace.progress, milestone),
         Command::Offline(folder) => offline::offline(&workspace, &folder),
     }
 }
@@ -509,6 +520,9 @@ fn check_options(command: &Command, options: &Options) -> Result<(), lexopt::Err
     if options.is_sure && !matches!(command, Command::Solution(_) | Command::Reset(_)) {
         return Err("--yes works only with solution and reset".into());
     }
+    if matches!(command, Command::TestBank(..)) && (options.is_diff || options.limit.is_some()) {
+        return Err("--diff and --limit work with a chapter, but not with the bank".into());
+    }
     let is_test = matches!(command, Command::Test(..));
     if options.is_diff && !is_test {
         return Err("--diff works only with test".into());
@@ -568,7 +582,11 @@ fn command(tool: Tool, mut words: Vec<String>) -> Result<Command, lexopt::Error>
         [] => Err(format!("{name} needs a task, for example: {tool} {name} {example}").into()),
         [_, more, ..] => Err(format!("{name} takes one task; unexpected argument `{more}`").into()),
     };
+    let is_for_bank = words.first().is_some_and(|it| it.starts_with(bank::NAME));
     match name.as_str() {
+        "test" | "check" | "watch" | "hint" | "solution" | "reset" if is_for_bank => {
+            Ok(bank_command(&name, &words)?)
+        }
         "list" if words.is_empty() => Ok(Command::List),
         "list" => Err("list takes no arguments".into()),
         "check" => with_one(Command::Check, words),
@@ -608,6 +626,25 @@ fn command(tool: Tool, mut words: Vec<String>) -> Result<Command, lexopt::Error>
         },
         "grade" => Ok(Command::Grade(words.remove(0).into(), words)),
         _ => Err(format!("unknown command `{name}`").into()),
+    }
+}
+
+/// The command `name`, whose first argument is the bank or one of its milestones.
+fn bank_command(name: &str, words: &[String]) -> Result<Command, String> {
+    let (task, rest) = words.split_at(1);
+    let milestones = bank::choose(task)?;
+    match (name, &milestones[..], rest) {
+        ("test" | "check", _, [] | [_]) => Ok(Command::TestBank(
+            milestones,
+            rest.first().map(PathBuf::from),
+        )),
+        ("hint", [milestone], []) => Ok(Command::HintBank(*milestone)),
+        ("hint", ..) => Err("name one milestone, as in: cargo exercise hint bank.1".into()),
+        ("solution", ..) => Err(format!("the bank is a whole crate. {}", bank::SOLUTION)),
+        ("reset", ..) => {
+            Err("to begin again, move mine/bank away, and run `cargo start bank`".into())
+        }
+        _ => Err("to judge your bank, run: cargo exercise test bank[.N] [FOLDER]".into()),
     }
 }
 
@@ -675,6 +712,11 @@ mod tests {
             ("hint raft.1 --language c", "python or go"),
             ("new python", "a language and a folder"),
             ("test", "takes a chapter"),
+            ("test 11e", "cargo finale"),
+            ("test bank.6", "bank.1 to bank.5"),
+            ("test bank --diff", "not with the bank"),
+            ("hint bank", "hint bank.1"),
+            ("solution bank", "cargo start bank --finished"),
             ("test 17", "01 to 16"),
             ("check 01 --diff", "only with test"),
             ("grade class 05 05.program", "without other tasks"),

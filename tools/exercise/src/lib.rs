@@ -37,6 +37,7 @@
 //! | `bench` | a scratch copy of the exercises, for testing any answer |
 //! | `course` | compiles, checks and verifies engines of the course "Write Raft yourself" |
 //! | `lesson` | runs a chapter's tests on the reader's own crate |
+//! | `bank` | judges the project "Your own bank", and gives its hints |
 //! | `grade` | grades the answers of a class |
 //! | `feedback` | writes the page that a student gets back |
 //! | `offline` | makes a copy of the repository for a class without a network |
@@ -60,6 +61,7 @@ macro_rules! course_file {
 }
 
 mod aid;
+mod bank;
 mod bench;
 mod check;
 mod claims;

@@ -109,14 +109,14 @@ impl Progress {
         fs::rename(&done, kept).map_err(|error| Failure::file("rename", &done, &error))
     }
 
-    /// The number of hints that the student has seen.
-    pub(crate) fn hints(&self, task: &Task) -> Result<usize, Failure> {
-        Ok(self.read_hints()?.get(&task.key()).copied().unwrap_or(0))
+    /// The number of hints that the student has seen for the task with this `key`.
+    pub(crate) fn hints(&self, key: &str) -> Result<usize, Failure> {
+        Ok(self.read_hints()?.get(key).copied().unwrap_or(0))
     }
 
-    pub(crate) fn set_hints(&self, task: &Task, given: usize) -> Result<(), Failure> {
+    pub(crate) fn set_hints(&self, key: &str, given: usize) -> Result<(), Failure> {
         let mut hints = self.read_hints()?;
-        hints.insert(task.key(), given);
+        hints.insert(key.to_owned(), given);
         let text = toml::to_string(&hints).map_err(|error| {
             Failure::Failed(format!("cannot store the number of hints: {error}"))
         })?;

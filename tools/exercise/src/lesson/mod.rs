@@ -36,6 +36,11 @@ pub(crate) const LIMIT_FACTOR: u32 = 9;
 pub(crate) fn chapter(number: &str) -> Result<Chapter, String> {
     let chapter = Chapter::parse(number);
     chapter.ok_or_else(|| {
+        if number.eq_ignore_ascii_case("11e") {
+            return "11e adds no code. `cargo exercise test 11` tests its program, `cargo finale` \
+                    tries to break it, and `cargo exercise test bank` judges the project"
+                .to_owned();
+        }
         format!(
             "`{number}` is not a chapter with a program. Those are 01 to 16, 18, 19, 05-stories to 09-stories, and the sittings {}",
             Chapter::all_sittings()
@@ -121,9 +126,7 @@ pub(crate) fn diff(root: &Path, chapter: Chapter, folder: Option<&Path>) -> Resu
 /// Reads the crate in `named`, or else the current crate, or else the chapter's usual one.
 fn read(root: &Path, chapter: Chapter, named: Option<&Path>) -> Result<Crate, Failure> {
     let folder = match named {
-        // The pages write `mine/small`, wherever the reader's terminal is.
-        Some(named) if named.starts_with(MINE) && !named.exists() => root.join(named),
-        Some(named) => named.to_owned(),
+        Some(named) => named_crate(root, named),
         None => current_crate(root).unwrap_or_else(|| root.join(chapter.crate_folder())),
     };
     if !folder.join(MAIN).is_file() {
@@ -139,8 +142,23 @@ fn read(root: &Path, chapter: Chapter, named: Option<&Path>) -> Result<Crate, Fa
     Crate::read(&folder)
 }
 
+/// Resolves a folder on the command line. The pages write `mine/small`, wherever the terminal is.
+pub(crate) fn named_crate(root: &Path, named: &Path) -> PathBuf {
+    if named.starts_with(MINE) && !named.exists() {
+        root.join(named)
+    } else {
+        named.to_owned()
+    }
+}
+
+/// Whether a chapter gives its crate the name of this folder.
+pub(crate) fn is_of_a_chapter(folder: &Path) -> bool {
+    let mut chapters = (0..=u8::MAX).filter_map(Chapter::new);
+    chapters.any(|it| Path::new(it.crate_folder()).file_name() == folder.file_name())
+}
+
 /// The crate in `mine` that contains the current folder, if there is one.
-fn current_crate(root: &Path) -> Option<PathBuf> {
+pub(crate) fn current_crate(root: &Path) -> Option<PathBuf> {
     let here = env::current_dir().and_then(fs::canonicalize).ok()?;
     let mine = root.join(MINE);
     let mut folders = here.ancestors().take_while(|it| it.starts_with(&mine));
