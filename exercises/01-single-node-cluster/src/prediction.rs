@@ -1,5 +1,7 @@
 //! Predict: an election with a long timeout.
 //!
+//! The tests use code from our demos in `demos/`, not your crate.
+//!
 //! A node bootstraps a cluster of one, as in the chapter, with one difference: `election_ticks` is
 //! 100 instead of 10. Predict what happens before you run anything. The tests run the node and
 //! check your prediction.

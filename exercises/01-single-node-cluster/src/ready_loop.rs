@@ -1,5 +1,7 @@
 //! Write: the loop that drives the engine.
 //!
+//! The tests use code from our demos in `demos/`, not your crate.
+//!
 //! Write both functions without looking at the chapter's code. `turn` does the work of one `Ready`.
 //! `lead` runs the loop and ticks the node until it is the leader. It must also terminate if the
 //! node never becomes the leader.

@@ -1,5 +1,7 @@
 //! Extend: start again after a crash.
 //!
+//! The tests use code from our demos in `demos/`, not your crate.
+//!
 //! A crash destroys the engine, and leaves only the storage. Your `run` always calls `bootstrap`,
 //! which fails if the cluster exists already. Write a function that starts a node from any storage
 //! that your loop may leave behind. A crash can happen between any two lines of `turn`.

@@ -1,5 +1,7 @@
 //! Extend: one call for clients.
 //!
+//! The tests use our copy of the chapter's program, not your crate.
+//!
 //! Write a function for the page's `Node` that waits until the node is the leader, and has it carry
 //! out some commands. `Ok` promises that all of them are applied.
 //!

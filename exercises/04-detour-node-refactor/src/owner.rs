@@ -1,5 +1,7 @@
 //! Write: a node that owns its three parts.
 //!
+//! The tests use code from our demos in `demos/`, not your crate.
+//!
 //! The chapter's `Node` supports only one kind of state machine, and has no peers to send messages
 //! to. Yours works with any state machine, and sends messages. Write `start` and `turn`. Everything
 //! else is given.

@@ -1,5 +1,7 @@
 //! Predict: two nodes whose parts are mixed up.
 //!
+//! The tests use code from our demos in `demos/`, not your crate.
+//!
 //! Chapter 2 has no `Node`. Its loop takes three values: `turn(raft, storage, state)`. Suppose
 //! that there are two such nodes, A and B. Each is the leader of its own cluster and has finished
 //! all work. Then run these steps:

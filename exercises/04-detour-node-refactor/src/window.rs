@@ -1,6 +1,8 @@
 //! Break: damage a node through a loophole.
 //!
-//! The fields of the chapter's `Node` are private, so that no other code can change them. One
+//! The tests use code from our demos in `demos/`, not your crate.
+//!
+//! The fields of the demo's `Node` are private, so that no other code can change them. One
 //! loophole remains: a node lets others read its storage, and any code that has a `MemoryStorage`
 //! can write to it. In this task, you get the storage with `node.storage()`. Use this loophole to
 //! cause three kinds of damage.

@@ -1,5 +1,7 @@
 //! Extend: commands that may arrive twice.
 //!
+//! The tests use code from our demos in `demos/`, not your crate.
+//!
 //! After `Unknown`, a client cannot know whether its command was applied. Retrying could apply it
 //! twice, unless the state machine recognizes the command. So clients number their commands. A
 //! command has three bytes, `[client, number, amount]`, and adds the amount to a total.

@@ -1,5 +1,7 @@
 //! Extend: what became of a proposal?
 //!
+//! The tests use our copy of the chapter's program, not your crate.
+//!
 //! `Node::propose` returns the index and the term of the new entry. Write a function that tells the
 //! proposer what has become of it. A client that hears `Replaced` proposes its command again, so
 //! any verdict but `Pending` must be final.

@@ -1,5 +1,7 @@
 //! Predict: what a new node receives.
 //!
+//! The tests use code from our demos in `demos/`, not your crate.
+//!
 //! The following steps run in order, and each finishes before the next begins:
 //!
 //! 1. Node 1 bootstraps a cluster of one and becomes its leader.
@@ -11,7 +13,7 @@
 //! 7. Node 3 joins as a voter and catches up.
 //!
 //! Node 1 is still the leader, and has compacted its log once. Predict the snapshot that node 3
-//! receives, and the log that it ends up with. The tests run the same steps on the chapter's nodes
+//! receives, and the log that it ends up with. The tests run the same steps on the demo's nodes
 //! and check your prediction.
 
 /// What you expect.

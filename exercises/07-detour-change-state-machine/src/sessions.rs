@@ -1,5 +1,7 @@
 //! Extend: a sum that adds each number once.
 //!
+//! The tests use our copy of the chapter's program, not your crate.
+//!
 //! After an unknown outcome, a client proposes its command again, so the log may hold it twice.
 //! This version of your `state.rs` has a second kind of command, which names a client and a serial
 //! number. A client numbers its commands 1, 2, 3 and so on, and sends the next only when the last

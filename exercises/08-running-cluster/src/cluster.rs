@@ -1,6 +1,6 @@
 //! Three nodes that you control: their clocks, their network and their restarts.
 //!
-//! These are the chapter's nodes. A message stays in transit until you deliver it, or until its
+//! These are the demo's nodes. A message stays in transit until you deliver it, or until its
 //! receiver restarts.
 
 use ch01_single_node_cluster::Result;

@@ -1,6 +1,8 @@
 //! Break: two leaders in one term.
 //!
-//! **Skip this task**, unless your teacher has set it. The book no longer uses it.
+//! **Retired: skip this task**, unless your teacher has set it. The book no longer uses it.
+//!
+//! The tests use code from our demos in `demos/`, not your crate.
 //!
 //! A voter stores its vote before it responds. Why? Here are three nodes that store everything
 //! else, but forget their vote when they restart. You control their clocks and their network, and

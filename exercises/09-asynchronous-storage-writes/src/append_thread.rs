@@ -1,6 +1,8 @@
 //! Write: the append thread.
 //!
-//! **Skip this task**, unless your teacher has set it. The book no longer uses it.
+//! **Retired: skip this task**, unless your teacher has set it. The book no longer uses it.
+//!
+//! The tests use code from our demos in `demos/`, not your crate.
 //!
 //! A node's loop puts work items into a queue and continues. This function is the thread at the
 //! other end. It takes work items until the loop closes the queue, and follows three rules:

@@ -1,5 +1,7 @@
 //! Write: a vote that does not wait.
 //!
+//! The tests use our copy of the chapter's program, not your crate.
+//!
 //! Somebody has learned from `a_lost_write` that acknowledgements must wait for the disk. But
 //! elections should be quick, so `Node::turn` now sends all other answers at once. All stories so
 //! far still pass:

@@ -1,5 +1,7 @@
 //! Extend: wait for the disk only when necessary.
 //!
+//! The tests use our copy of the chapter's program, not your crate.
+//!
 //! A real disk works in two steps. `persist` is fast, but a power failure may undo it. A *sync* is
 //! slow, and makes everything safe that was persisted before it.
 //!

@@ -1,5 +1,7 @@
 //! Extend: reconnect, but not all at once.
 //!
+//! This task stands alone: its tests use neither your crate nor our copy of it.
+//!
 //! A node has lost the connection to a peer. When should it try again? If it tries all the time, it
 //! keeps both nodes busy. If it waits too long, the cluster waits for no reason. And when the peer
 //! comes back after a power failure, all other nodes try to reconnect, but it can handle only a

@@ -1,5 +1,7 @@
 //! Write: which clients can be answered after this sync?
 //!
+//! This task stands alone: its tests use neither your crate nor our copy of it.
+//!
 //! A node has one disk and many clients. Each request must be on the disk before its client gets an
 //! answer. The disk does one sync at a time, and requests also arrive while it is busy.
 //!

@@ -1,5 +1,7 @@
 //! Extend: limit the rate of changes.
 //!
+//! The tests use code from our demos in `demos/`, not your crate.
+//!
 //! The calculator should accept at most [`LIMIT`] changes in any [`WINDOW`] seconds. `apply` must
 //! not read a clock, so the node that receives a request puts its own time into the command.
 //! (With idempotency keys, that would break retries, and you would use `before_apply` instead.)

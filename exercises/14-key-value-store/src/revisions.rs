@@ -1,5 +1,7 @@
 //! Predict: revisions and versions.
 //!
+//! The tests use the store of `raft-kv`, not your crate.
+//!
 //! These commands change an empty store, which is at revision 1:
 //!
 //! ```text

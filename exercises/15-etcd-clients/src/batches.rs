@@ -1,5 +1,7 @@
 //! Extend: limit the size of a watch's responses.
 //!
+//! The tests use code from our demos in `demos/`, not your crate.
+//!
 //! The small server's `Watch::poll` returns the whole history at once, and a client may refuse such
 //! a large message. Write a `poll` that returns the changes in batches. These are the rules:
 //!

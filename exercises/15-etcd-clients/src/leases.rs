@@ -1,5 +1,7 @@
 //! Extend: leases that end on the leader's decision.
 //!
+//! This task stands alone: its tests use neither your crate nor our copy of it.
+//!
 //! Only the leader checks its clock. When a lease expires, the leader announces the expiry, and
 //! then ends the lease. Both steps are commands in the log. Other commands may be appended between
 //! the two:

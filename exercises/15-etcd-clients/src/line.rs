@@ -1,5 +1,7 @@
 //! Write: who gets the lock next?
 //!
+//! This task stands alone: its tests use neither your crate nor our copy of it.
+//!
 //! Each client that wants a lock writes a key, and attaches it to its lease. The client with the
 //! oldest key has the lock. When it deletes its key, or its lease ends, the next client gets the
 //! lock.

@@ -1,5 +1,7 @@
 //! Write: when is a member lost?
 //!
+//! This task stands alone: its tests use neither your crate nor our copy of it.
+//!
 //! While a node is the leader, it checks each member periodically. A member is *away* if
 //! gossip says that it is gone, and it does not answer the leader either. It is *lost* once the
 //! leader has seen it away for at least `limit` seconds without interruption.

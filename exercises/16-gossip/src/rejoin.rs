@@ -1,5 +1,7 @@
 //! Extend: heal a partition.
 //!
+//! The tests use our copy of the chapter's program, not your crate.
+//!
 //! After a long partition, the small detectors on each side consider the other side gone forever.
 //! "Gone" wins over everything, so a member can only come back under a new *identity*. Member 4 is
 //! node 4 at first, then node 104, then node 204. The network delivers by [`member_of`].

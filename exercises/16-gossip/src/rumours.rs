@@ -1,5 +1,7 @@
 //! Predict: which rumour wins?
 //!
+//! This task stands alone: its tests use neither your crate nor our copy of it.
+//!
 //! A node hears rumours about another node. Each has a state and a refutation count. No timer
 //! expires meanwhile. What does the node believe after each of these sequences?
 //!

@@ -1,5 +1,7 @@
 //! Predict: a watch after a restore.
 //!
+//! The tests use the store of `raft-kv`, not your crate.
+//!
 //! 1. A backup is taken at revision 3.
 //! 2. A client watches all keys, and sees the changes up to revision 6.
 //! 3. The cluster is lost, and an operator restores the backup.

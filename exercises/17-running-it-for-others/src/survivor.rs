@@ -1,5 +1,7 @@
 //! Write: choose the survivor.
 //!
+//! This task stands alone: its tests use neither your crate nor our copy of it.
+//!
 //! A cluster has lost a majority of its members for good. You will create a new cluster from the
 //! log of one survivor. Choose the survivor, and how many of its entries to keep.
 //!

@@ -1,5 +1,7 @@
 //! Extend: automate a rolling upgrade.
 //!
+//! This task stands alone: its tests use neither your crate nor our copy of it.
+//!
 //! A script calls `next` every second, and restarts the returned member with the new version.
 //! Choose among the members that still have the old version, by these rules:
 //!

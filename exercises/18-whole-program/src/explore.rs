@@ -1,5 +1,7 @@
 //! Write: try every run instead of a random one.
 //!
+//! This task stands alone: its tests use neither your crate nor our copy of it.
+//!
 //! A seed picks one run, and a thousand seeds can all miss a rare coincidence. But if all chance
 //! comes from `below`, you can choose its answers yourself, and try every possibility. That is the
 //! idea of a *model checker*.

@@ -1,5 +1,7 @@
 //! Write: shrink a failing storm to the faults that matter.
 //!
+//! This task stands alone: its tests use neither your crate nor our copy of it.
+//!
 //! A run with thirty faults fails, but perhaps two of them would be enough. Suppose that the
 //! simulation takes its faults from a list. Because a run is repeatable, a program can try shorter
 //! lists for you. This is called *shrinking*.

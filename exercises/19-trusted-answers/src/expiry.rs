@@ -1,5 +1,7 @@
 //! Extend: let the least recently used session expire.
 //!
+//! This task stands alone: its tests use neither your crate nor our copy of it.
+//!
 //! The chapter's table drops its oldest session, so a stream of one-off clients pushes out a client
 //! that is busy all day. Drop the session that has gone unused for the longest instead. Opening a
 //! session counts as using it.

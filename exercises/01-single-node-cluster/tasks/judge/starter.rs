@@ -1,6 +1,8 @@
 //! Break: a checker for loops.
 //!
-//! **Skip this task**, unless your teacher has set it. The book no longer uses it.
+//! **Retired: skip this task**, unless your teacher has set it. The book no longer uses it.
+//!
+//! The tests use code from our demos in `demos/`, not your crate.
 //!
 //! Remove `apply_conf_change` from the chapter's loop, and the program still ends with a leader. So
 //! how can you tell whether a loop is right? Write a checker: it starts a node, lets the given loop

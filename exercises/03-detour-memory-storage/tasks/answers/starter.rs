@@ -1,5 +1,7 @@
 //! Write: the reading half of a storage.
 //!
+//! The tests use code from our demos in `demos/`, not your crate.
+//!
 //! A `Log` is what the engine reads: the dummy entry and the entries after it. Write its four
 //! methods. They must return the same results as the engine's own `MemoryStorage`, errors included.
 //! In the last test, a node runs on your log, becomes the leader and brings another node up to

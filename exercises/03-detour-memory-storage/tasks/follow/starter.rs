@@ -1,5 +1,7 @@
 //! Extend: a copy of the log.
 //!
+//! This task stands alone: its tests use neither your crate nor our copy of it.
+//!
 //! A leader sends entries together with the index and the term of the entry before them. Write the
 //! receiving side, for a second storage:
 //!

@@ -1,5 +1,7 @@
 //! Break: four wrong storages.
 //!
+//! The tests use code from our demos in `demos/`, not your crate.
+//!
 //! Each of them behaves like `MemoryStorage`, except for one bug that rarely shows up. For each,
 //! find a few operations that expose it.
 //!

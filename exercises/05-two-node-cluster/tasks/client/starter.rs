@@ -1,5 +1,7 @@
 //! Write: a client that draws the right conclusions.
 //!
+//! The tests use code from our demos in `demos/`, not your crate.
+//!
 //! A client wants one command to be applied exactly once. It may ask any node. There are three
 //! possibilities: the command was applied, it was not applied, or the outcome is unknown. Decide
 //! which node the client asks next, when it stops, and what it can conclude at that point.

@@ -1,5 +1,7 @@
 //! Write: a story of your own.
 //!
+//! The tests use our copy of the chapter's program, not your crate.
+//!
 //! Somebody has simplified the engine. A voter no longer looks at the term of a candidate's last
 //! entry, and supports any candidate whose log is at least as long as its own. All six stories of
 //! the page still pass.

@@ -1,6 +1,8 @@
 //! Extend: a snapshot at any moment.
 //!
-//! **Skip this task**, unless your teacher has set it. The book no longer uses it.
+//! **Retired: skip this task**, unless your teacher has set it. The book no longer uses it.
+//!
+//! The tests use our copy of the chapter's program, not your crate.
 //!
 //! In `Node::compact`, the caller chooses the index, and the storage finds the term. Write code
 //! that needs neither a caller's help nor a write to the storage, as you would for a backup. A

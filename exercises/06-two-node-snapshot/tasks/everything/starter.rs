@@ -1,6 +1,8 @@
 //! Write: a complete snapshot.
 //!
-//! **Skip this task**, unless your teacher has set it. The book no longer uses it.
+//! **Retired: skip this task**, unless your teacher has set it. The book no longer uses it.
+//!
+//! The tests use code from our demos in `demos/`, not your crate.
 //!
 //! In the chapter, the storage creates the snapshot and fills in what it knows. Here you fill in
 //! all four fields. The tests send your snapshot to a new node that has no other state. If a field

@@ -1,5 +1,7 @@
 //! Write: a snapshot that is replayed.
 //!
+//! The tests use our copy of the chapter's program, not your crate.
+//!
 //! A snapshot is a list of commands, and `add` applies a command. So who needs `restore`? Somebody
 //! has made this change to `Node::install`, and all stories so far still pass:
 //!

@@ -1,5 +1,7 @@
 //! Write: a lock that expires.
 //!
+//! The tests use code from our demos in `demos/`, not your crate.
+//!
 //! This is another state machine, in place of the sum. Clients ask for the lock to get exclusive
 //! access to a resource. A client that has crashed cannot release the lock, so the lock expires
 //! automatically:

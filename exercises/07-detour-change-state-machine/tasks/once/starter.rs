@@ -1,6 +1,8 @@
 //! Extend: apply each command once.
 //!
-//! **Skip this task**, unless your teacher has set it. The book no longer uses it.
+//! **Retired: skip this task**, unless your teacher has set it. The book no longer uses it.
+//!
+//! The tests use code from our demos in `demos/`, not your crate.
 //!
 //! A client that gets `Unknown` has a problem. If it retries, its command may be applied twice. If
 //! it does not, the command may never be applied. `Once<M>` solves this. It is a state machine that

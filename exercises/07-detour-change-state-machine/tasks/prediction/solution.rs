@@ -10,7 +10,7 @@
 //!    four in the same turn of its loop.
 //!
 //! No message is lost. Predict which entries are in each log after each step. The tests run the
-//! same steps on the chapter's nodes and check your prediction.
+//! same steps on the demo's nodes and check your prediction.
 
 /// What you expect. Each list has the indexes of the entries in a log.
 #[derive(Clone, Debug, PartialEq, Eq)]

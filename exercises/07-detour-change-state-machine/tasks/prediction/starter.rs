@@ -1,6 +1,8 @@
 //! Predict: two logs at two paces.
 //!
-//! **Skip this task**, unless your teacher has set it. The book no longer uses it.
+//! **Retired: skip this task**, unless your teacher has set it. The book no longer uses it.
+//!
+//! The tests use code from our demos in `demos/`, not your crate.
 //!
 //! Nodes 1 and 2 bootstrap a cluster, and node 1 is its leader. At this point the log has three
 //! entries. Node 1 compacts its log after every 4 entries, node 2 after every 7. These steps
@@ -12,7 +14,7 @@
 //!    four in the same turn of its loop.
 //!
 //! No message is lost. Predict which entries are in each log after each step. The tests run the
-//! same steps on the chapter's nodes and check your prediction.
+//! same steps on the demo's nodes and check your prediction.
 
 /// What you expect. Each list has the indexes of the entries in a log.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -1,5 +1,7 @@
 //! Write: a leftover from the list.
 //!
+//! The tests use our copy of the chapter's program, not your crate.
+//!
 //! In the list, a number was one byte. Somebody still had that in mind while writing
 //! `State::restore` for the sum, and all stories so far still pass:
 //!

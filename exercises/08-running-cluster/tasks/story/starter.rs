@@ -1,5 +1,7 @@
 //! Write: a restart that forgets the voters.
 //!
+//! The tests use our copy of the chapter's program, not your crate.
+//!
 //! Somebody has overlooked one line while turning `Node::new` into `Node::start`. A restarted node
 //! still votes and wins elections, and all of the chapter's stories pass, even figure 8:
 //!

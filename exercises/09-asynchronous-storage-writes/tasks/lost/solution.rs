@@ -1,6 +1,6 @@
 //! Break: lose a command that was acknowledged.
 //!
-//! Somebody has made the chapter's nodes faster: they send the messages in `ready.append` at once,
+//! Somebody has made the demo's nodes faster: they send the messages in `ready.append` at once,
 //! without waiting for the write. This works well for a long time. Show what is wrong with it. Find
 //! a sequence of steps in which a client is told that its command was applied, and the cluster then
 //! loses the command for good. Leave out every step that is not necessary.

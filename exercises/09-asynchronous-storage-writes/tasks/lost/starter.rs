@@ -1,8 +1,10 @@
 //! Break: lose a command that was acknowledged.
 //!
-//! **Skip this task**, unless your teacher has set it. The book no longer uses it.
+//! **Retired: skip this task**, unless your teacher has set it. The book no longer uses it.
 //!
-//! Somebody has made the chapter's nodes faster: they send the messages in `ready.append` at once,
+//! The tests use code from our demos in `demos/`, not your crate.
+//!
+//! Somebody has made the demo's nodes faster: they send the messages in `ready.append` at once,
 //! without waiting for the write. This works well for a long time. Show what is wrong with it. Find
 //! a sequence of steps in which a client is told that its command was applied, and the cluster then
 //! loses the command for good. Leave out every step that is not necessary.

@@ -1,5 +1,7 @@
 //! Write: a decoder that trusts nobody.
 //!
+//! This task stands alone: its tests use neither your crate nor our copy of it.
+//!
 //! Bytes arrive over a connection, and the peer at the other end is untrusted. The bytes should be
 //! frames. A frame consists of
 //!

@@ -1,5 +1,7 @@
 //! Extend: a client that knows several nodes.
 //!
+//! The tests use our copy of the chapter's program, not your crate.
+//!
 //! The small program's `client::ask` knows one node, and fails if that node is down. Write a
 //! replacement that gets a list. Use `client::exchange` to ask one node once.
 //!

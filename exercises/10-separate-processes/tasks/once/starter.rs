@@ -1,6 +1,8 @@
 //! Extend: propose twice, apply once.
 //!
-//! **Skip this task**, unless your teacher has set it. The book no longer uses it.
+//! **Retired: skip this task**, unless your teacher has set it. The book no longer uses it.
+//!
+//! This task stands alone: its tests use neither your crate nor our copy of it.
 //!
 //! A client proposes 5 and gets `unknown`: the 5 may or may not be in the log. The client wants to
 //! propose it again, but it must not count twice. The log cannot help, because two entries with a 5

@@ -1,5 +1,7 @@
 //! Predict: what four clients learn.
 //!
+//! The tests use code from our demos in `demos/`, not your crate.
+//!
 //! Four clients propose the numbers 1 to 4 to node 3, which is the leader in term 2. Soon
 //! afterwards, another node is elected. Here is what happens to each number:
 //!
@@ -9,7 +11,7 @@
 //! 4. The client sends its request, and the connection breaks before there is a response.
 //!
 //! Predict what each client learns from this one attempt, with the page's `answer`, `install` and
-//! `exchange`.
+//! `exchange`. The demo follows the same rules.
 
 /// What a client is told.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -1,6 +1,8 @@
 //! Extend: an append-only log.
 //!
-//! **Skip this task**, unless your teacher has set it. The book no longer uses it.
+//! **Retired: skip this task**, unless your teacher has set it. The book no longer uses it.
+//!
+//! This task stands alone: its tests use neither your crate nor our copy of it.
 //!
 //! The chapter's node rewrites its whole file on every write, which gets slower as the log grows.
 //! Appending takes the same time however long the log is. But now two things can be wrong with the

@@ -1,5 +1,7 @@
 //! Extend: do not remove a member that the cluster still needs.
 //!
+//! The tests use our copy of the chapter's program, not your crate.
+//!
 //! The small program's `membership::remove` removes any voter, even if the remaining voters then
 //! have no live majority. Write a function that calls it, and overrules its decision in that case.
 //!

@@ -1,5 +1,7 @@
 //! Write: replace a file atomically, on a disk that can lose unsynced writes.
 //!
+//! This task stands alone: its tests use neither your crate nor our copy of it.
+//!
 //! The file [`FILE`] contains a node's promises. Replace its content so that the next start finds
 //! either the complete old content or the complete new content, even after `kill -9` or a power
 //! failure at any moment. After `replace` has returned, a restart must find the new content.

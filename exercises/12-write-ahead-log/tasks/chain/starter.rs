@@ -1,5 +1,7 @@
 //! Extend: chain the checksums of the small program's log.
 //!
+//! The tests use our copy of the chapter's program, not your crate.
+//!
 //! `log::scan` checks each record by itself. It does not notice if a record is missing, or comes
 //! from another log. Put a link to everything before it into each record. Keep the format of
 //! `record::seal`, and use `log::scan` to read it; the link is part of the payload.

@@ -1,5 +1,7 @@
 //! Extend: what is left of a log after a crash?
 //!
+//! This task stands alone: its tests use neither your crate nor our copy of it.
+//!
 //! The simplest log is a file that grows with each record. Here the file is preallocated and
 //! filled with zeros, as in `raft-node`. So it always has the same length, and something else has
 //! to show where the log ends.

@@ -1,5 +1,7 @@
 //! Write: which log files can be deleted?
 //!
+//! This task stands alone: its tests use neither your crate nor our copy of it.
+//!
 //! A log consists of several files called segments. The node appends to the last one. From time to
 //! time it takes a snapshot, which replaces the entries up to its index. Old segments can then be
 //! deleted.

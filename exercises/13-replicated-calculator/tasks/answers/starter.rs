@@ -1,6 +1,8 @@
 //! Extend: a calculator that remembers its answers.
 //!
-//! **Skip this task**, unless your teacher has set it. The book no longer uses it.
+//! **Retired: skip this task**, unless your teacher has set it. The book no longer uses it.
+//!
+//! The tests use code from our demos in `demos/`, not your crate.
 //!
 //! A client that gets no answer repeats its request, with the same key. `raft_node::once::Once`
 //! makes that safe for any state machine. Write this part yourself, for the calculator:

@@ -1,5 +1,7 @@
 //! Write: a raffle with the same winner on every node.
 //!
+//! This task stands alone: its tests use neither your crate nor our copy of it.
+//!
 //! Guests at a party enter a raffle, and from time to time somebody draws a winner. Three nodes
 //! replicate the raffle, and `raft-node` applies the same commands on each of them, in the same
 //! order. But a draw needs a random number, and the nodes must all pick the same winner. These are

@@ -1,5 +1,7 @@
 //! Predict: what a retry does.
 //!
+//! The tests use code from our demos in `demos/`, not your crate.
+//!
 //! Three nodes replicate a calculator whose value is 10. A client asks node 1, the leader, to
 //! change it, and gets no answer, because node 1 is killed. The others elect a new leader. The
 //! client sends its request again, to the new leader, and gets an answer. Then node 1 starts again.

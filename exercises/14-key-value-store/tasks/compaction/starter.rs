@@ -1,5 +1,7 @@
 //! Extend: delete old changes.
 //!
+//! This task stands alone: its tests use neither your crate nor our copy of it.
+//!
 //! A store keeps every change of every key, so that clients can read any revision. That takes more
 //! and more space. After a compaction at revision `at`, clients can read only `at` and later
 //! revisions. So some changes are not needed any more.

@@ -1,6 +1,8 @@
 //! Write: a payment between two keys of your store.
 //!
-//! Each account is a key, and its value is the balance. `run` applies one of the page's
+//! The tests use code from our demos in `demos/`, not your crate.
+//!
+//! Each account is a key, and its value is the balance. `run` applies one of the store's
 //! transactions. Between any two calls, another program may change the accounts, or yours may be
 //! killed. No balance may become negative, no change may be lost, and the sum of the balances must
 //! always stay the same.

@@ -1,6 +1,6 @@
 //! Extend: add leases to the small store.
 //!
-//! `LeasedStore` wraps the chapter's small store, and is a state machine itself, so a `Node` can
+//! `LeasedStore` wraps the demo's small store, and is a state machine itself, so a `Node` can
 //! replicate it. These are the rules:
 //!
 //! - `Put` writes a key and attaches it to a lease. It is refused if the lease does not exist.

@@ -1,6 +1,8 @@
 //! Write: move money between accounts.
 //!
-//! **Skip this task**, unless your teacher has set it. The book no longer uses it.
+//! **Retired: skip this task**, unless your teacher has set it. The book no longer uses it.
+//!
+//! The tests use the store of `raft-kv`, not your crate.
 //!
 //! Each account is a key, and its value is the balance. Many programs move money at the same time.
 //! These are the rules:

@@ -1,5 +1,7 @@
 //! Predict: what a watch reports.
 //!
+//! The tests use the store of `raft-kv`, not your crate.
+//!
 //! A program reads all settings, and then watches them. This is the history of the store:
 //!
 //! | revision | what happens |

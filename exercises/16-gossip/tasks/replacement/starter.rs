@@ -1,5 +1,7 @@
 //! Extend: replace a voter.
 //!
+//! This task stands alone: its tests use neither your crate nor our copy of it.
+//!
 //! The leader replaces the first lost voter with a learner. Choose that learner, by these rules:
 //!
 //! 1. Propose only a change that the ready members can commit.

@@ -1,5 +1,7 @@
 //! Extend: a drive that can lose the middle of a write.
 //!
+//! This task stands alone: its tests use neither your crate nor our copy of it.
+//!
 //! The chapter's drive keeps a prefix of the unsynced bytes. A real one writes sectors in any order
 //! (chapter 12). Model a power failure after one append, with these rules:
 //!

@@ -1,5 +1,7 @@
 //! Write: a linearizability checker for a register.
 //!
+//! This task stands alone: its tests use neither your crate nor our copy of it.
+//!
 //! A *register* holds one value, like one key of a key-value store. It starts at 0. The same value
 //! can be written many times, so you cannot sort by the answers, as the chapter's checker does.
 //! Search for an order in which a single machine could have carried out the operations.

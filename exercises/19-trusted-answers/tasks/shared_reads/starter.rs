@@ -1,5 +1,7 @@
 //! Extend: let many reads share one read index.
 //!
+//! This task stands alone: its tests use neither your crate nor our copy of it.
+//!
 //! The chapter's node calls `read_index` for every read. Keep at most one request in flight
 //! instead, and let it serve as many reads as it safely can. No read may be stale, and none may
 //! wait longer than necessary.
