@@ -51,6 +51,7 @@ for teachers:
                                         one student, Gradescope's results.json
        cargo exercise grade DIR NN.program
                                         grades the students' own crates with those tests
+       cargo exercise grade DIR bank    grades their banks; with other tasks, for one mark
        cargo exercise offline DIR       copies this repository to DIR, with everything that is
                                         needed to work without a network
 
@@ -389,16 +390,18 @@ fn run_for_rust(command: Command, options: &Options) -> Result<(), Failure> {
             }
             verdict(holds?)
         }
-        Command::Grade(submissions, selectors) => {
+        Command::Grade(submissions, mut selectors) => {
+            let of_bank = selectors.extract_if(.., |it| it.starts_with(bank::NAME));
+            let milestones = bank::choose(&of_bank.collect::<Vec<_>>()).map_err(Failure::Usage)?;
+            let options = options.for_grading(submissions);
             let mut tasks = all_chosen(&selectors)?;
-            if tasks.is_empty() && options.course.run.is_some() {
+            if tasks.is_empty() && !milestones.is_empty() {
+                return verdict(grade::banks::grade(&root, &milestones, &options)?);
+            }
+            if tasks.is_empty() && options.run.is_some() {
                 tasks.extend(&workspace.course);
             }
-            verdict(grade::grade(
-                &workspace,
-                &tasks,
-                &options.for_grading(submissions),
-            )?)
+            verdict(grade::grade(&workspace, &tasks, &milestones, &options)?)
         }
         Command::GradeCrates(submissions, chapter) => {
             let options = options.for_grading(submissions);

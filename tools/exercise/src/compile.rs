@@ -68,6 +68,8 @@ pub(crate) struct Diagnostic {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Compiled {
     pub(crate) programs: Vec<Program>,
+    /// The programs that are not tests.
+    pub(crate) executables: Vec<PathBuf>,
     pub(crate) diagnostics: Vec<Diagnostic>,
     pub(crate) is_success: bool,
     /// Whether cargo computed up to the time limit. The programs that it had already built are usable.
@@ -237,7 +239,8 @@ fn parse_messages(messages: &str, is_success: bool) -> Compiled {
                     path,
                 });
             }
-            Message::Artifact { .. } | Message::Other => {}
+            Message::Artifact { executable, .. } => compiled.executables.extend(executable),
+            Message::Other => {}
         }
     }
     compiled

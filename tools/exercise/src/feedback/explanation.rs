@@ -25,6 +25,11 @@ pub(super) fn verbatim(text: &str, options: &GradeOptions) -> String {
     format!("<pre>{}</pre>\n", escape_content(&text))
 }
 
+/// A statement of the bank's judge, as HTML. Wrapping its lines would break up its columns.
+pub(super) fn statement(text: &str, options: &GradeOptions) -> String {
+    verbatim(text, options).replacen("<pre>", "<pre class=\"wide\" tabindex=\"0\">", 1)
+}
+
 /// The grader's explanation `why` as HTML. With `rerun`, it is replaced by that of the shortest run.
 pub(super) fn of_run(
     why: &str,

@@ -9,7 +9,7 @@ use super::explanation;
 use crate::failure::Failure;
 use crate::grade::GradeOptions;
 use crate::grade::scores::{Score, State, TaskScore};
-use crate::stubs;
+use crate::{bank, stubs};
 
 /// The last line of a page. A file without it is the teacher's, and is never removed.
 pub(super) const SIGNATURE: &str = "<!-- Written by the Raft book's grader. -->\n";
@@ -125,6 +125,7 @@ fn claims(task: &TaskScore, options: &GradeOptions) -> Result<String, Failure> {
             Some(rerun) => {
                 explanation::of_run(why, (place < MAX_PICTURES).then_some(rerun), options)?
             }
+            None if task.task.starts_with(bank::NAME) => explanation::statement(why, options),
             None => explanation::verbatim(why, options),
         };
         let (open, claim) = (if place == 0 { " open" } else { "" }, escape(&claim.claim));

@@ -106,7 +106,11 @@ pub(super) fn borrowed(answer: &Answer<'_>, known: &Known<'_>) -> Vec<u32> {
 /// Whether `text` has over three quarters of the lines that `after` adds to `before` and that
 /// `last` still has, by their length. Honest work that follows the page can reach half. Only the
 /// `part` of each text is compared.
-fn has_most(text: &str, [before, after, last]: [&str; 3], part: impl Fn(&str) -> String) -> bool {
+pub(super) fn has_most(
+    text: &str,
+    [before, after, last]: [&str; 3],
+    part: impl Fn(&str) -> String,
+) -> bool {
     comparison(text, last, part)(before, after)
 }
 
@@ -137,16 +141,25 @@ pub(super) fn is_telling(answer: &str, starter: &str) -> bool {
 /// Gives a note to the students who have handed in the same code. `is_compared` chooses among the
 /// answers to the chapters' tasks.
 pub(super) fn note(students: &mut [Student<'_>], is_compared: impl Fn(&Answer<'_>) -> bool) {
-    let mut owners = BTreeMap::<_, BTreeSet<usize>>::new();
-    for (place, student) in students.iter().enumerate() {
+    note_same(students, |student| {
         let answers = student.answers();
         let answers = answers.filter(|it| !it.task.is_stage() && is_compared(it));
         let answers = answers.map(|it| (it.task.id(), of_answer(it)));
-        for key in answers.chain(
-            engines(student)
-                .into_iter()
-                .map(|it| ("the engine".to_owned(), it)),
-        ) {
+        let engines = engines(student).into_iter();
+        answers
+            .chain(engines.map(|it| ("the engine".to_owned(), it)))
+            .collect()
+    });
+}
+
+/// Gives a note to the students who share a piece of `work`, which is a name and its code.
+pub(super) fn note_same(
+    students: &mut [Student<'_>],
+    work: impl Fn(&Student<'_>) -> Vec<(String, String)>,
+) {
+    let mut owners = BTreeMap::<_, BTreeSet<usize>>::new();
+    for (place, student) in students.iter().enumerate() {
+        for key in work(student) {
             owners.entry(key).or_default().insert(place);
         }
     }

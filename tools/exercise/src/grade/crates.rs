@@ -1,24 +1,27 @@
 //! Grades the programs that students wrote while following a chapter: `grade DIR 05.program`.
 
 use std::collections::BTreeSet;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::time::Duration;
 
-use catalogue::{Claim, FOLDER};
+use catalogue::Claim;
 use start::{Chapter, MINE};
-use walkdir::{DirEntry, WalkDir};
 
-use super::handed_in::{Entry, Student};
+use super::handed_in::Student;
 use super::scores::{self, ClaimScore, Score, State, TaskScore};
 use super::witness::Trial;
-use super::{GradeOptions, names, results, search, students, versions};
+use super::{GradeOptions, banks, crate_search, versions};
 use crate::claims::Outcome;
 use crate::compile;
 use crate::failure::Failure;
 use crate::lesson::{Built, Crate, LIMIT_FACTOR, MAIN, Runner, Tests};
+use crate::process::Patience;
 
 /// The time limit for compiling a crate, with the dependencies that the student has added.
-const COMPILING: Duration = Duration::from_secs(600);
+pub(super) const COMPILING: Patience = Patience {
+    limit: Some(Duration::from_secs(600)),
+    remark: None,
+};
 /// A test that fails after this time may have missed a deadline because the machine was busy.
 const SLOW: Duration = Duration::from_secs(2);
 
@@ -29,32 +32,11 @@ pub(crate) fn grade(
     options: &GradeOptions,
 ) -> Result<bool, Failure> {
     options.weights.check([format!("{chapter}.program")])?;
-    let is_single = options.is_single || options.submissions.join(MAIN).exists();
-    let mut all = students::find(options, is_single)?;
-    // A hidden folder without a crate belongs to an editor or the like.
-    all.students
-        .retain(|it| is_single || !names::is_hidden(&it.id) || !find(it, chapter).is_empty());
-    for student in &mut all.students {
-        student
-            .obstacles
-            .extend(obstacle(&student.entries).or(all.problems.first().cloned()));
-        let is_last = |it: &Found| student.attempt_of(&it.folder) == student.last_attempt;
-        if !find(student, chapter).iter().any(is_last) {
-            student.doubt_last_attempt();
-        }
-    }
-    results::prepare(&mut all, options)?;
-    if all.students.is_empty() {
-        return Err(Failure::Failed(format!(
-            "{} must contain a crate, or a folder for each student. Unpack archives first",
-            options.submissions.display()
-        )));
-    }
+    let all = crate_search::students(options, chapter.crate_folder())?;
     eprintln!("Checking the book's own program on this machine.");
     let mut runner = Runner::open(root, chapter, compile::WAIT)?;
     let claims = runner.claims(&build_book(&runner)?)?;
-    runner.patience.limit = Some(COMPILING);
-    runner.patience.remark = None;
+    runner.patience = COMPILING;
     let class = Class {
         runner,
         chapter,
@@ -146,7 +128,7 @@ impl Class<'_> {
             ..TaskScore::default()
         };
         let (untried, mut notes) = (best.clone(), Vec::new());
-        let mut crates = find(student, self.chapter);
+        let mut crates = crate_search::find(student, self.chapter.crate_folder());
         let has_usual = crates.iter().any(|it| it.has_usual_name);
         // `cargo start --finished` writes our program of any chapter into a folder of any name.
         crates.retain(|it| {
@@ -166,9 +148,7 @@ impl Class<'_> {
             ));
             !is_extra
         });
-        let alike = crates.iter().filter(|it| it.has_usual_name == has_usual);
-        let crowd = versions::crowd(&alike.map(|it| &*it.main).collect::<Vec<_>>());
-        if let Some(crowd) = crowd.filter(|_| !student.is_one_person) {
+        if let Some(crowd) = crate_search::crowd(student, &crates) {
             best.leave_open(&crowd);
             crates.clear();
         } else if crates.is_empty()
@@ -178,18 +158,17 @@ impl Class<'_> {
             best.leave_open(&format!(
                 "{note}. If it is the student's own, move it to {usual}"
             ));
+        } else if crates.is_empty() && banks::count(student) > 0 {
+            let usual = self.chapter.crate_folder();
+            best.leave_open(&format!("found a bank, but not {usual}"));
         } else if crates.is_empty() && !student.entries.is_empty() {
             notes.push(format!("found no {MAIN}"));
         }
         // Students type the book's program, so the same code is suspect only beside their own.
-        let is_ours =
-            |it: &Found| Crate::read(&it.folder).is_ok_and(|it| it.is_copy_of(&self.runner.book));
-        if crates.iter().any(|it| {
-            it.has_usual_name == has_usual && !is_ours(it) && !versions::is_discarded(&it.main)
-        }) {
-            let spare = crates.extract_if(.., |it| is_ours(it));
-            notes.extend(spare.map(|it| versions::not_counted(&it.main)));
-        }
+        notes.extend(crate_search::remove_spare_copies(
+            &mut crates,
+            &self.runner.book,
+        ));
         for (place, found) in crates.into_iter().enumerate() {
             let mut task = untried.clone();
             task.file = Some(found.main);
@@ -243,67 +222,4 @@ impl Class<'_> {
         }
         Ok(())
     }
-}
-
-/// The note on an upload that may hold a program, although it is not a crate.
-fn obstacle(sent: &[Entry]) -> Option<String> {
-    sent.iter().flat_map(walk).find_map(|file| {
-        let name = file.file_name().to_string_lossy();
-        if names::archive(&name).is_some() && !names::is_unpacked(file.path()) {
-            return Some(format!("{name} is an archive. Unpack it and grade again"));
-        }
-        let is_candidate = name.to_lowercase().contains(".rs")
-            || names::is_typed_in(&name)
-            || file.path_is_symlink();
-        is_candidate.then(|| format!("found {name}, but no {MAIN}"))
-    })
-}
-
-/// A student's own files and folders in an upload.
-fn walk(top: &Entry) -> impl Iterator<Item = DirEntry> {
-    let is_searched = |entry: &DirEntry| {
-        let name = entry.file_name().to_string_lossy();
-        // A copy of the whole repository also contains the book's programs.
-        let is_book = (name == FOLDER || search::OF_THE_BOOK.contains(&&*name))
-            && entry.path().with_file_name("chapters").is_dir();
-        let is_litter = names::is_litter(&name, entry.file_type().is_dir());
-        entry.depth() == 0 || !is_book && !is_litter && !search::SKIPPED.contains(&&*name)
-    };
-    let walk = WalkDir::new(&top.path).sort_by_file_name().into_iter();
-    walk.filter_entry(is_searched).flatten()
-}
-
-/// A student's crate.
-struct Found {
-    folder: PathBuf,
-    /// The path of its main file inside the submission.
-    main: PathBuf,
-    /// Whether its folder has the name that the chapter uses.
-    has_usual_name: bool,
-}
-
-fn find(student: &Student<'_>, chapter: Chapter) -> Vec<Found> {
-    let is_of = |folder: &Path, chapter: Chapter| {
-        folder.file_name() == Path::new(chapter.crate_folder()).file_name()
-    };
-    let mut found = Vec::new();
-    for top in student.entries.iter().filter(|it| it.is_folder) {
-        for folder in walk(top).filter(|it| it.file_type().is_dir()) {
-            if folder.path().join(MAIN).is_file()
-                && let Ok(relative) = folder.path().strip_prefix(&top.path)
-            {
-                found.push(Found {
-                    main: relative.join(MAIN),
-                    has_usual_name: is_of(relative, chapter),
-                    folder: folder.into_path(),
-                });
-            }
-        }
-    }
-    // The folder `mine` also has the crates of other chapters.
-    if found.iter().any(|it| it.has_usual_name) {
-        let chapters = || (0..=u8::MAX).filter_map(Chapter::new);
-        found.retain(|it| it.has_usual_name || !chapters().any(|other| is_of(&it.folder, other)));
-    }
-    found
 }

@@ -3,9 +3,10 @@
 //! | step | modules |
 //! |---|---|
 //! | sort the files by student | `handed_in`, `students`, `names`, `class_list`, `groups` |
-//! | find the answers | `search`, `known`, `engines`, `versions`, `copies` |
+//! | find the answers | `search`, `crate_search`, `known`, `engines`, `versions`, `copies` |
 //! | choose the tasks that count | `selection` |
 //! | test the chapters' tasks and programs | `build`, `witness`, `misconceptions`, `crates` |
+//! | judge the project | `banks` |
 //! | test the course's engines | `stages`, `programs`, `project`, `errors`, `interpreter` |
 //! | report | `results`, `scores`, `weights`, `table`, `csv`, `junit`, `gradescope` |
 //!
@@ -15,9 +16,11 @@
 //! The rule: a claim fails only because of the answer. If the machine or the packaging prevents a
 //! verdict, the claim is *not graded*, and every output says so.
 
+pub(crate) mod banks;
 mod build;
 mod class_list;
 mod copies;
+mod crate_search;
 pub(crate) mod crates;
 mod csv;
 mod engines;
@@ -47,6 +50,7 @@ use std::cell::RefCell;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use banks::Banks;
 use build::{Builder, Built};
 use catalogue::{Task, Wrong};
 use handed_in::{Student, Submissions};
@@ -59,6 +63,7 @@ use stages::Stages;
 pub(crate) use weights::Weights;
 use witness::Trial;
 
+use crate::bank::Milestone;
 use crate::bench::Bench;
 use crate::check::Workspace;
 use crate::claims::Outcome;
@@ -118,11 +123,12 @@ impl GradeOptions {
     }
 }
 
-/// Grades these tasks. If none are given, grades every chapter for which at least one student
-/// submitted an answer. Returns whether every answer could be graded.
+/// Grades these tasks and milestones. Without tasks, grades every chapter for which at least one
+/// student submitted an answer. Returns whether every answer could be graded.
 pub(crate) fn grade(
     workspace: &Workspace,
     tasks: &[&Task],
+    milestones: &[Milestone],
     options: &GradeOptions,
 ) -> Result<bool, Failure> {
     let tasks_of_all = workspace.chapters.iter().flat_map(|chapter| &chapter.tasks);
@@ -132,7 +138,12 @@ pub(crate) fn grade(
     let mut known = known.collect::<Result<Vec<_>, _>>()?;
     let mut all = read(Some(&workspace.root), &known, !tasks.is_empty(), options)?;
     let due = selection::select(workspace, tasks, &mut all);
-    options.weights.check(due.iter().map(|it| it.id()))?;
+    let ids = due.iter().map(|it| it.id());
+    options
+        .weights
+        .check(ids.chain(milestones.iter().map(Milestone::to_string)))?;
+    let prepare = || Banks::prepare(&workspace.root, milestones, &mut all.students);
+    let banks = (!milestones.is_empty()).then(prepare).transpose()?;
     let (stages, asked): (Vec<_>, Vec<_>) = due.into_iter().partition(|it| it.is_stage());
     // If one task of a chapter is graded, keep the whole chapter, because all tasks of a chapter
     // are compiled together.
@@ -151,6 +162,7 @@ pub(crate) fn grade(
         asked,
         misconceptions: RefCell::default(),
         stages: (!stages.is_empty()).then(prepare).transpose()?,
+        banks,
         builder: Builder {
             bench: &bench,
             known: &known,
@@ -162,7 +174,8 @@ pub(crate) fn grade(
     let answers = |student: &Student<'_>| {
         let has_engine = class.stages.is_some() && student.engines().next().is_some();
         let to_try = student.answers().filter(|it| class.is_to_try(it));
-        to_try.map(|_| 1).sum::<u32>() + u32::from(has_engine)
+        let banks = class.banks.as_ref().map_or(0, |_| banks::count(student));
+        to_try.map(|_| 1).sum::<u32>() + u32::from(has_engine) + banks
     };
     grade_class(&all, options, answers, |student, interim| {
         class.grade_one(student, interim)
@@ -207,7 +220,7 @@ fn read<'a>(
     }
     let has_work = |it: &Student<'_>| {
         let is_expected = all.is_single || options.run.is_some() || !it.sources.is_empty();
-        it.answers().any(Answer::is_begun) || has_tasks && is_expected
+        it.answers().any(Answer::is_begun) || has_tasks && (is_expected || banks::count(it) > 0)
     };
     if all.students.iter().any(has_work) {
         return Ok(all);
@@ -216,6 +229,9 @@ fn read<'a>(
         for note in &student.notes {
             eprintln!("{}: {}", table::shown(&student.name), table::shown(note));
         }
+    }
+    if all.students.iter().any(|it| banks::count(it) > 0) {
+        eprintln!("To grade the banks, name them: cargo exercise grade FOLDER bank");
     }
     Err(Failure::Failed(format!(
         "found no answers in {}. It must be one submission, or contain a folder for each student, \
@@ -251,6 +267,7 @@ struct Class<'a, 'b> {
     asked: Vec<&'a Task>,
     misconceptions: RefCell<Misconceptions>,
     stages: Option<Stages<'b>>,
+    banks: Option<Banks<'b>>,
     builder: Builder<'a, 'b>,
     options: &'b GradeOptions,
 }
@@ -342,6 +359,9 @@ impl<'a> Class<'a, '_> {
             let graded = stages.grade(student, &|it| interim([tasks.clone(), it].concat()))?;
             tasks.extend(graded.tasks);
             notes = graded.notes;
+        }
+        if let Some(banks) = &self.banks {
+            tasks.extend(banks.grade(student, &mut notes)?);
         }
         Ok(Score::new(student, tasks, notes))
     }

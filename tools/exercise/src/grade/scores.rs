@@ -73,7 +73,7 @@ pub(crate) struct TaskScore {
     pub(crate) file: Option<PathBuf>,
     /// Whether the answer is the book's own solution.
     pub(crate) is_the_solution: bool,
-    /// Whether an engine has most of our solution to this stage.
+    /// Whether an engine or a bank has most of our solution.
     #[serde(skip)]
     pub(crate) resembles_the_solution: bool,
     pub(crate) held: usize,
@@ -423,23 +423,29 @@ impl TaskScore {
             why: why.map(|why| shortened(&why)),
             ..TaskScore::default()
         };
-        let mut claims: Vec<_> = claims.collect();
-        // Failed claims stay failed, so another version that is as good settles the mark.
+        score.set_claims(claims.collect());
         if let Some(copy) = answer.filter(|it| {
             it.likeness == Likeness::Neither && it.borrowed.contains(&task.about.number)
         }) {
-            let why = format!(
-                "{} has most of the book's solution, and is not the only version. Remove the ones \
-                 that do not count",
-                copy.file.display()
-            );
-            for claim in claims.iter_mut().filter(|it| it.holds) {
-                claim.holds = false;
-                claim.leave_open(&why);
-            }
+            score.doubt_edited_copy(&copy.file);
         }
-        score.set_claims(claims);
         score
+    }
+
+    /// Withholds the points of an edited copy of our solution that is beside the student's own work.
+    /// Failed claims stay failed, so another version that is as good settles the mark.
+    pub(super) fn doubt_edited_copy(&mut self, file: &Path) {
+        let why = format!(
+            "{} has most of the book's solution, and is not the only version. Remove the ones \
+             that do not count",
+            file.display()
+        );
+        let mut claims = std::mem::take(&mut self.claims);
+        for claim in claims.iter_mut().filter(|it| it.holds) {
+            claim.holds = false;
+            claim.leave_open(&why);
+        }
+        self.set_claims(claims);
     }
 }
 
@@ -462,7 +468,7 @@ impl ClaimScore {
         self.is_graded && !self.holds && !self.is_vacuous
     }
 
-    fn leave_open(&mut self, why: &str) {
+    pub(super) fn leave_open(&mut self, why: &str) {
         (self.is_graded, self.why) = (false, Some(shortened(why)));
     }
 }

@@ -78,14 +78,14 @@ pub(crate) fn try_all<'a>(
     })
 }
 
-/// Calls `test` for each claim, on a thread of its own.
-pub(crate) fn in_parallel<'a>(
-    claims: &'a [Claim],
-    test: impl Fn(&'a Claim) -> Result<Trial<'a>, Failure> + Sync,
-) -> Result<Vec<Trial<'a>>, Failure> {
+/// Calls `test` for each item, on a thread of its own.
+pub(crate) fn in_parallel<'a, Item: Sync, Tested: Send>(
+    items: &'a [Item],
+    test: impl Fn(&'a Item) -> Result<Tested, Failure> + Sync,
+) -> Result<Vec<Tested>, Failure> {
     thread::scope(|scope| {
-        let claims = claims.iter();
-        let running: Vec<_> = claims.map(|claim| scope.spawn(|| test(claim))).collect();
+        let items = items.iter();
+        let running: Vec<_> = items.map(|item| scope.spawn(|| test(item))).collect();
         let trials = running.into_iter().map(|trying| {
             let broke_down = |_| Err(Failure::Failed("a test thread panicked".to_owned()));
             trying.join().unwrap_or_else(broke_down)

@@ -66,13 +66,20 @@ const UNIT_TESTS: Suite = Suite {
     says: "your own simulation and unit tests pass",
 };
 
-pub(crate) enum Built {
-    Ready(Tests),
+pub(crate) enum Built<T = Tests> {
+    Ready(T),
     /// `summary` completes the sentence "The crate …".
     Broken {
         summary: String,
         errors: String,
     },
+}
+
+impl<T> Built<T> {
+    fn broken(summary: &str, errors: String) -> Self {
+        let summary = summary.to_owned();
+        Built::Broken { summary, errors }
+    }
 }
 
 /// Test programs, which are valid until the next build.
@@ -114,21 +121,10 @@ impl<'a> Runner<'a> {
 
     /// Compiles `program` and the tests. An error means that the program could not be judged.
     pub(crate) fn build(&self, program: &Crate) -> Result<Built, Failure> {
-        let broken = |summary: &str, errors| {
-            let summary = summary.to_owned();
-            Ok(Built::Broken { summary, errors })
-        };
         let mut files = self.with_tests(program)?;
-        // These are the versions that a class's offline copy has.
-        if let Ok(versions) = fs::read(self.root.join("Cargo.lock")) {
-            files.insert("Cargo.lock".into(), versions);
+        if let Some(invalid) = self.write_copy(program, &mut files)? {
+            return Ok(invalid);
         }
-        match self.template.fill_in(program) {
-            Ok(table) => files.insert(manifest::NAME.into(), table.to_string().into()),
-            Err(error) => return broken("has an invalid Cargo.toml", error.to_string()),
-        };
-        // Changed files get the current time, so cargo never reuses another student's build.
-        copy::write(&self.folder.join("copy"), &files)?;
         let mut targets = vec!["--test=lesson"];
         for suite in self.suites() {
             if files.contains_key(Path::new(suite.file)) {
@@ -143,7 +139,7 @@ impl<'a> Runner<'a> {
         if let Some(lesson) = test("lesson").filter(|_| compiled.is_success) {
             if self.is_simulated() && !simulates(&lesson)? {
                 let advice = format!("{MAIN} must declare the module `sim`, as in chapter 18.");
-                return broken("has no simulation", advice);
+                return Ok(Built::broken("has no simulation", advice));
             }
             let suites = self.suites().iter();
             let suites = suites
@@ -154,14 +150,56 @@ impl<'a> Runner<'a> {
         targets[0] = "--bins";
         let alone = self.compile(&targets)?;
         if !alone.is_success {
-            return broken("does not compile", errors(&alone));
+            return Ok(Built::broken("does not compile", errors(&alone)));
         }
         let summary = format!(
             "compiles, but the tests cannot use it.\nThey need the modules, functions and types \
              that the page has at the end of chapter {}",
             self.chapter
         );
-        broken(&summary, errors(&compiled))
+        Ok(Built::broken(&summary, errors(&compiled)))
+    }
+
+    /// Compiles `program` without tests. Its executable is valid until the next build.
+    pub(crate) fn build_executable(&self, program: &Crate) -> Result<Built<PathBuf>, Failure> {
+        if let Some(invalid) = self.write_copy(program, &mut program.files.clone())? {
+            return Ok(invalid);
+        }
+        let mut compiled = self.compile(&["--bins"])?;
+        match compiled.executables.pop().filter(|_| compiled.is_success) {
+            Some(executable) => Ok(Built::Ready(executable)),
+            None => Ok(Built::broken("does not compile", errors(&compiled))),
+        }
+    }
+
+    /// Writes `files` and a manifest as the scratch copy. Returns a verdict if `program`'s own
+    /// manifest is invalid.
+    fn write_copy<T>(
+        &self,
+        program: &Crate,
+        files: &mut Files,
+    ) -> Result<Option<Built<T>>, Failure> {
+        // These are the versions that a class's offline copy has.
+        if let Ok(versions) = fs::read(self.root.join("Cargo.lock")) {
+            files.insert("Cargo.lock".into(), versions);
+        }
+        match self.template.fill_in(program) {
+            Ok(table) => files.insert(manifest::NAME.into(), table.to_string().into()),
+            Err(error) => {
+                return Ok(Some(Built::broken(
+                    "has an invalid Cargo.toml",
+                    error.to_string(),
+                )));
+            }
+        };
+        // Changed files get the current time, so cargo never reuses another student's build.
+        copy::write(&self.folder.join("copy"), files)?;
+        Ok(None)
+    }
+
+    /// Empties `CARGO_TARGET_TMPDIR`, where a test that was stopped leaves its files.
+    pub(crate) fn scratch(&self) -> Result<PathBuf, Failure> {
+        bench::empty_folder(self.folder.join("target/tmp"))
     }
 
     fn with_tests(&self, program: &Crate) -> Result<Files, Failure> {
@@ -272,8 +310,7 @@ impl<'a> Runner<'a> {
         claims: &'c [Claim],
         limit: Duration,
     ) -> Result<Vec<Trial<'c>>, Failure> {
-        // This is `CARGO_TARGET_TMPDIR`, where a test that was stopped leaves its files.
-        let scratch = bench::empty_folder(self.folder.join("target/tmp"))?;
+        let scratch = self.scratch()?;
         witness::in_parallel(claims, |claim| {
             let began = Instant::now();
             let run = |program, filter: &[&str]| self.run(program, filter, limit, &scratch);

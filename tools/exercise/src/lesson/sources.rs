@@ -64,12 +64,23 @@ impl Crate {
     pub(crate) fn of_book(root: &Path, chapter: Chapter) -> Result<Self, Failure> {
         let failed = |error| Failure::Failed(format!("cannot read chapter {chapter}: {error}"));
         let folder = chapter.finished(root).map_err(failed)?;
-        let files = Sources::finished(root, chapter).map_err(failed)?.files;
+        let sources = Sources::finished(root, chapter).map_err(failed)?;
+        Ok(Self::new(folder, sources))
+    }
+
+    /// A crate of the book's, as if it were in `folder`.
+    pub(crate) fn new(folder: PathBuf, sources: Sources) -> Self {
+        let files = sources.files.into_iter();
         let files = files
-            .into_iter()
             .map(|(name, text)| (name.into(), text.into()))
             .collect();
-        Ok(Crate { folder, files })
+        Crate { folder, files }
+    }
+
+    /// The files in `src`, one after another.
+    pub(crate) fn code(&self) -> String {
+        let sources = self.files.keys().filter(|it| it.starts_with("src"));
+        sources.map(|name| self.text(name) + "\n").collect()
     }
 
     /// Whether this has the files in `src` of `original`, with their comments.
@@ -88,7 +99,7 @@ impl Crate {
     }
 
     /// The text of a file, which is empty if the file is missing.
-    pub(super) fn text(&self, name: impl AsRef<Path>) -> Cow<'_, str> {
+    pub(crate) fn text(&self, name: impl AsRef<Path>) -> Cow<'_, str> {
         String::from_utf8_lossy(self.files.get(name.as_ref()).map_or(&[], Vec::as_slice))
     }
 }

@@ -1,7 +1,7 @@
 //! Tests and grades the crates of readers.
 
 use crate::assert_says;
-use crate::tiny::Tiny;
+use crate::tiny::{RIGHT, Tiny};
 
 const MANIFEST: &str = "[package]\nname = 'small'\nedition = '2024'\n";
 const PROGRAM: &str = "pub fn double(number: u32) -> u32 {
@@ -251,6 +251,25 @@ fn each_student_is_graded_on_their_own_crate() {
     for file in ["class/scores.json", "class/junit.xml"] {
         assert_says(&tiny.read(file), &["01.program", "section Doubling"]);
     }
+}
+
+#[test]
+fn a_bank_is_neither_a_chapter_s_program_nor_an_answer_to_a_task() {
+    let tiny = with_chapter("01");
+    tiny.write(
+        "class/anna/small/src/main.rs",
+        &PROGRAM.replace("* 2", "* 3"),
+    );
+    for student in ["anna", "ben"] {
+        let main = format!("{PROGRAM}fn deposit() {{}}");
+        tiny.write(&format!("class/{student}/bank/src/main.rs"), &main);
+    }
+    expect(&tiny, "grade class 01.program", 1, &["anna 1/2", "ben ?"]);
+
+    tiny.write("class/ben/bank/src/double.rs", RIGHT);
+    tiny.write("class/ben/exercises/bank/order.rs", PROGRAM);
+    tiny.write("class/ben/exercises/bank/solution.md", PROGRAM);
+    expect(&tiny, "grade class/ben 01.1", 0, &["ben -"]);
 }
 
 #[test]

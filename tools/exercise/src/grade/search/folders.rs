@@ -7,7 +7,7 @@ use catalogue::FOLDER;
 use toml::Table;
 
 use super::{Search, read_answer};
-use crate::grade::{engines, names};
+use crate::grade::{crate_search, engines, names};
 
 /// The maximum depth of the search, and the maximum number of files and folders that it visits.
 const MAX_DEPTH: usize = 16;
@@ -57,8 +57,23 @@ enum Scope {
     Engines,
 }
 
+/// Whether this is `exercises/bank`, which has no file that a student edits.
+fn is_the_books_bank(folder: &Path) -> bool {
+    ["order.rs", "solution.md"]
+        .iter()
+        .all(|it| folder.join(it).is_file())
+}
+
 impl Search<'_, '_> {
-    pub(crate) fn look_into(&mut self, folder: &Path, place: Place) {
+    pub(crate) fn look_into(&mut self, folder: &Path, mut place: Place) {
+        if is_the_books_bank(folder) {
+            return;
+        }
+        // A bank has files such as `bank.rs` and `client.rs`, which are also the names of tasks.
+        let is_bank = crate_search::is_bank(folder);
+        if is_bank {
+            place.scope = place.scope.max(Scope::Evident);
+        }
         let entries = match fs::read_dir(folder) {
             Ok(entries) => entries.flatten(),
             Err(error) => return self.obstacle(folder, &format!("cannot be read: {error}")),
@@ -90,7 +105,7 @@ impl Search<'_, '_> {
                 continue;
             }
             if kind.is_dir() {
-                if SKIPPED.contains(&&*name) {
+                if SKIPPED.contains(&&*name) || is_bank && name == "src" {
                     continue;
                 }
                 if place.depth == MAX_DEPTH {
@@ -131,9 +146,10 @@ impl Search<'_, '_> {
     fn is_in(&self, scope: Scope, path: &Path, name: &str) -> bool {
         let is_rust = path.extension().is_some_and(|it| it == "rs");
         match scope {
-            // The README of `exercises` is ours, whatever the student has called that folder.
+            // The READMEs in `exercises` are ours, whatever the student has called that folder.
             Scope::All => {
-                name != "README.md" || !path.with_file_name("raft").join("stages").is_dir()
+                let is_near = |folder| path.with_file_name(folder).is_dir();
+                name != "README.md" || !is_near("raft/stages") && !is_near("../tasks")
             }
             // A student may have edited the starter in place of its copy.
             Scope::Engines if is_rust && name != "starter.rs" => false,

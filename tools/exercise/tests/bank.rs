@@ -1,0 +1,84 @@
+//! Judges and grades real banks: `cargo test -p exercise-tool --test bank`.
+#![cfg(unix)]
+
+use std::fs;
+use std::path::Path;
+use std::process::Command;
+
+use start::{Chapter, Sources};
+
+const ROOT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../..");
+
+/// Runs `cargo exercise` in `folder`, and looks for `pieces` in its output, whatever the spacing.
+#[track_caller]
+fn expect(folder: &Path, arguments: &str, code: i32, pieces: &[&str]) {
+    let mut command = Command::new(env!("CARGO_BIN_EXE_exercise-tool"));
+    command.args(arguments.split(' ')).args(["--root", ROOT]);
+    let output = command.current_dir(folder).output().unwrap();
+    let said = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
+    assert_eq!(output.status.code(), Some(code), "{said}");
+    let words = Vec::from_iter(said.split_whitespace()).join(" ");
+    for piece in pieces {
+        assert!(words.contains(piece), "nothing about {piece:?} in:\n{said}");
+    }
+}
+
+fn write_crate(folder: &Path, main: &str) {
+    let manifest = "[workspace]\n[package]\nname = 'small'\nedition = '2024'\n";
+    fs::create_dir_all(folder.join("src")).unwrap();
+    fs::write(folder.join("Cargo.toml"), manifest).unwrap();
+    fs::write(folder.join("src/main.rs"), main).unwrap();
+}
+
+#[test]
+fn a_program_that_is_no_bank_is_sent_back_to_the_first_milestone() {
+    let folder = tempfile::tempdir().unwrap();
+    write_crate(&folder.path().join("own"), "fn main() { panic!() }");
+    let said = [
+        "BROKEN A deposit is kept",
+        "they were not judged",
+        "own/target/judge/cluster-",
+        "cargo exercise hint bank.1",
+    ];
+    expect(folder.path(), "test bank.3 own", 1, &said);
+}
+
+#[test]
+fn each_student_gets_one_mark_for_their_own_bank_and_tasks() {
+    let (root, class) = (Path::new(ROOT), tempfile::tempdir().unwrap());
+    let class = class.path();
+    let ours = start::bank::solution(root).unwrap();
+    for folder in ["anna", "chris/mine/theirs", "emil/mine/small"] {
+        ours.write(&class.join(folder)).unwrap();
+    }
+    write_crate(&class.join("ben/bank"), "fn main() { typo }");
+    let small = Sources::finished(root, Chapter::new(11).unwrap()).unwrap();
+    for folder in ["chris/mine/bank", "dora/mine/small"] {
+        small.write(&class.join(folder)).unwrap();
+    }
+    // The judge takes SIGKILL for the machine's doing.
+    let killed = r#"fn main() {
+        let _ = std::process::Command::new("sh").args(["-c", "kill -9 $PPID"]).status();
+    }"#;
+    write_crate(&class.join("fay/bank"), killed);
+    let said = [
+        "anna 3/3 2/2",
+        "ben ! !",
+        "chris 0/3 0/2",
+        "dora - -",
+        "emil ? ?",
+        "fay ? ?",
+        "anna: copied from the book's solution",
+        "mine/theirs/src/main.rs does not count",
+        "the judge reached no verdict",
+    ];
+    expect(class, "grade . bank.1 bank.2", 1, &said);
+    assert!(!class.join("anna/target").exists());
+    let page = fs::read_to_string(class.join("feedback/chris_feedback.html")).unwrap();
+    assert!(page.contains("<pre class=\"wide\" tabindex=\"0\"> sent"));
+    assert!(!page.contains("target/"));
+
+    // Task 02.2 has a `bank.rs` too.
+    let both = "grade anna 02.2 bank.2 --weights 02.2=1,bank.2=3";
+    expect(class, both, 0, &["anna - 2/2", "weighted: 75 %"]);
+}
