@@ -26,7 +26,8 @@ Exit codes:
   0    no promise was broken
   1    a promise was broken
   2    the arguments are wrong
-  3    no verdict: the program did not compile, exited or hung
+  3    no verdict: the program did not compile, exited or hung,
+       or its nodes never agreed
   130  interrupted";
 
 pub(crate) const GET_OURS: &str = "\

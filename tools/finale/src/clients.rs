@@ -65,7 +65,12 @@ impl Client {
             }
             Some(Outcome::Failed(why)) => {
                 ledger.refuse(request);
-                self.end(format!("failed: {:.200}", testbed::reason(&why)), None);
+                // The screen has room only for the innermost cause.
+                let cause = testbed::reason(&why)
+                    .rsplit(": ")
+                    .next()
+                    .unwrap_or_default();
+                self.end(format!("failed: {cause:.200}"), None);
             }
             Some(_) => self.give_up(),
         }

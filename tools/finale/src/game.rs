@@ -147,7 +147,7 @@ impl<'a> Game<'a> {
         Ok(())
     }
 
-    /// Plays on until `is_done`. `what` completes the sentence "Waited for …".
+    /// Plays on until `is_done`. `what` completes the sentence "waited in vain for …".
     pub(crate) fn wait_for(&mut self, what: &str, is_done: impl Fn(&Self) -> bool) -> Result<()> {
         let mut waited = Duration::ZERO;
         while !is_done(self) {
@@ -161,9 +161,24 @@ impl<'a> Game<'a> {
         Ok(())
     }
 
+    /// Stops the clients, and waits until the voters agree on a sum that keeps all promises.
+    /// From outside, a wrong sum looks like one that is behind, so only the timeout tells them apart.
+    pub(crate) fn await_agreement(&mut self) -> Result<()> {
+        self.pace = None;
+        self.wait_for("an answer after the restart", |it| !it.is_recovering())?;
+        self.wait_for("the nodes to agree on the sum", |game| {
+            let nodes = game.cluster.nodes().iter();
+            let mut voters = nodes.filter(|it| game.voters.contains(&it.id));
+            game.cluster.leader().is_some_and(|(_, leader)| {
+                leader.sum >= game.ledger.promised
+                    && voters.all(|node| node.current().is_some_and(|it| it.sum == leader.sum))
+            })
+        })
+    }
+
     fn describe_hang(&self, what: &str) -> String {
         let seconds = self.timeout.as_secs();
-        let mut text = format!("your cluster is stuck. Waited {seconds} s for {what}.\n");
+        let mut text = format!("waited {seconds} s in vain for {what}.\n");
         for node in self.cluster.nodes() {
             let _ = write!(text, "\n    node {}: {}", node.id, node.condition());
             if let Some(it) = node.current() {

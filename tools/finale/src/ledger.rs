@@ -92,7 +92,7 @@ impl fmt::Display for Breach {
             } => write!(
                 f,
                 "The clients knew that the sum was at least {promised}.\n\
-                 Later, one added {added}, and was told that the sum is {found}."
+                 Later, a client added {added}, and was told that the sum is {found}."
             ),
             Breach::Uncounted {
                 acknowledged,
@@ -105,7 +105,7 @@ impl fmt::Display for Breach {
             Breach::Invented { sent, found } => write!(
                 f,
                 "Apart from refused requests, the clients have sent a total of {sent}.\n\
-                 But one was told that the sum is {found}. Was a number added twice?"
+                 But a client was told that the sum is {found}. Was a number added twice?"
             ),
         }
     }

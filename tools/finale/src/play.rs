@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use std::{iter, thread};
 
 use crossterm::event::{self, KeyModifiers};
-use testbed::{Call, Outcome, State};
+use testbed::{Call, Node, Outcome, State};
 use toolkit::failure::Failure;
 use toolkit::say;
 
@@ -30,6 +30,10 @@ pub(crate) fn run(game: &mut Game<'_>) -> Result<()> {
     let result = player.play();
     say!("{}", game.timeline.lines().join("\n"));
     result?;
+    if game.cluster.nodes().iter().all(Node::is_running) {
+        say!("\nChecking that the nodes agree.");
+        game.await_agreement()?;
+    }
     say!(
         "\nNo promise was broken in {} answers.",
         game.ledger.answers
@@ -97,7 +101,8 @@ impl Player<'_, '_> {
             ('r', _) => {
                 self.readmits = game.restart()? || game.voters.len() < NODES;
                 if !self.readmits {
-                    game.timeline.note("no node is killed or removed");
+                    game.timeline
+                        .note("nothing to restart; for a paused node, press its number");
                 } else if game.voters.len() < NODES && game.leader().is_none() {
                     game.timeline
                         .note("a removed node needs a leader to admit it");

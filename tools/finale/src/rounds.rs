@@ -3,8 +3,6 @@
 use std::io::{self, Write};
 use std::time::{Duration, Instant};
 
-use testbed::Node;
-
 use crate::game::Game;
 use crate::stop::Result;
 
@@ -87,11 +85,6 @@ fn kill_all(game: &mut Game<'_>, round: u32) -> Result<(u64, u64)> {
     game.kill_all()?;
     let promised = game.ledger.promised;
     game.restart()?;
-    game.wait_for("an answer after the restart", |it| !it.is_recovering())?;
-    let found = game.ledger.promised;
-    game.wait_for(&format!("all nodes to have the sum {found}"), |game| {
-        let agrees = |node: &Node| node.current().is_some_and(|it| it.sum == found);
-        game.cluster.nodes().iter().all(agrees)
-    })?;
-    Ok((promised, found))
+    game.await_agreement()?;
+    Ok((promised, game.ledger.promised))
 }

@@ -173,7 +173,7 @@ fn situation(game: &Game<'_>) -> String {
             node.id
         )
     } else if game.leader().is_none() {
-        "Waiting for an election.".into()
+        "Waiting for an election. If none succeeds, press q for the nodes' output.".into()
     } else {
         format!(
             "No promise has been broken in {} answers.",

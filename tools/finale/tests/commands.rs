@@ -86,7 +86,8 @@ impl Terminal {
     fn open(reader: &Reader) -> Self {
         let (pty, pts) = pty_process::blocking::open().unwrap();
         pty.resize(pty_process::Size::new(24, 80)).unwrap();
-        let command = pty_process::blocking::Command::new(FINALE).arg("small");
+        let command =
+            pty_process::blocking::Command::new(FINALE).args(["small", "--timeout", "15"]);
         let command = command.env("TERM", "xterm").env("TMPDIR", reader.0.path());
         let terminal = Self {
             child: command.current_dir(&reader.0).spawn(pts).unwrap(),
@@ -188,7 +189,7 @@ fn a_program_that_exits_or_prints_something_else_is_quoted() {
 #[test]
 fn a_hang_gives_no_verdict() {
     let reader = Reader::new("bootstrap) sleep 600 ;;");
-    reader.expect("small --timeout 5", 3, &["Waited 5 s for node 1"]);
+    reader.expect("small --timeout 5", 3, &["waited 5 s in vain for node 1"]);
 }
 
 #[test]
@@ -256,6 +257,14 @@ fn a_broken_promise_ends_the_readers_own_game() {
     terminal.press("p", "you hear: the sum is 1");
     terminal.press("ar", "A PROMISE WAS BROKEN");
     terminal.expect_exit(1);
+}
+
+#[test]
+fn nodes_that_disagree_do_not_pass_when_the_reader_quits() {
+    let reader = Reader::new(r#"status) "$real" "$@" | sed '/^node 3/s/sum /sum 9/'; exit ;;"#);
+    let terminal = Terminal::open(&reader);
+    terminal.press("q", "in vain for the nodes to agree");
+    terminal.expect_exit(3);
 }
 
 #[test]
