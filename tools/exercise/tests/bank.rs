@@ -8,12 +8,15 @@ use std::process::Command;
 use start::{Chapter, Sources};
 
 const ROOT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../..");
+const TARGET: &str = concat!(env!("CARGO_TARGET_TMPDIR"), "/graded-banks");
 
 /// Runs `cargo exercise` in `folder`, and looks for `pieces` in its output, whatever the spacing.
 #[track_caller]
 fn expect(folder: &Path, arguments: &str, code: i32, pieces: &[&str]) {
     let mut command = Command::new(env!("CARGO_BIN_EXE_exercise-tool"));
     command.args(arguments.split(' ')).args(["--root", ROOT]);
+    // Grading locks its target folder, and other suites may run at the same time.
+    command.env("CARGO_TARGET_DIR", TARGET);
     let output = command.current_dir(folder).output().unwrap();
     let said = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
     assert_eq!(output.status.code(), Some(code), "{said}");
