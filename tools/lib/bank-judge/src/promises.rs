@@ -63,7 +63,7 @@ pub static PROMISES: [Promise; 16] = promises! {
         "11b, \"Replay\""
     4 leader_dies "The client gets through the leader's death"
         "10b, \"Asking again\""
-    4 client_gives_up "The client never reports a failure for an order that may still count"
+    4 client_gives_up "The client tries for 10 to 30 seconds, and its exit code is true"
         "10b, \"Asking again\""
     5 node_behind "A node that is behind gives no stale balance"
         "the tour, \"Reads need a majority, too\""

@@ -81,6 +81,7 @@ impl fmt::Display for Answer {
 }
 
 /// An order with its answer. If it was sent several times, `time` spans all attempts.
+#[derive(Clone)]
 pub(crate) struct Receipt {
     pub(crate) order: Order,
     pub(crate) answer: Answer,
@@ -132,6 +133,30 @@ impl Bank {
             if let Some(from) = from {
                 *self.balances.entry(from).or_default() -= i128::from(amount);
             }
+        }
+    }
+
+    /// Says what is wrong with receipts that this state does not explain.
+    pub(crate) fn object_to(&self, receipts: &[Receipt]) -> String {
+        if let [only] = receipts {
+            return format!(
+                "The last answer should be: {}.",
+                self.right_answer(only.order)
+            );
+        }
+        let objection = format!(
+            "A bank that serves one order at a time, each between `sent` and `ended`,\n\
+             could not have given the last {} answers.",
+            receipts.len()
+        );
+        let without = |index: usize| [&receipts[..index], &receipts[index + 1..]].concat();
+        let odd = (0..receipts.len()).rfind(|&index| self.explains(&without(index)));
+        match odd.map(|index| &receipts[index]) {
+            Some(it) => format!(
+                "{objection} They would fit without this one:\n{}: {}.",
+                it.order, it.answer
+            ),
+            None => objection,
         }
     }
 
@@ -208,5 +233,7 @@ mod tests {
         };
         assert!(Bank::default().explains(&read_at([1, 4])));
         assert!(!Bank::default().explains(&read_at([3, 4])));
+        let objection = Bank::default().object_to(&read_at([3, 4]));
+        assert!(objection.ends_with("balance of 1: the balance is 0."));
     }
 }

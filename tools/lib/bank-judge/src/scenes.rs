@@ -6,7 +6,7 @@
 use testbed::Outcome;
 
 use crate::rules::{Answer, Bank, Order};
-use crate::stage::{RETRY_FOR, Result, Stage, Stop};
+use crate::stage::{FILLER, RETRY_FOR, Result, Stage, Stop};
 
 const ALL: [usize; 3] = [1, 2, 3];
 
@@ -45,11 +45,11 @@ fn together(stage: &mut Stage<'_>, orders: &[Order]) -> Result<()> {
 /// Sends enough orders for every node to take a snapshot, and to save it.
 fn pass_a_snapshot(stage: &mut Stage<'_>) -> Result<()> {
     for _ in 0..22 {
-        stage.deposit(99, 1)?;
+        stage.deposit(FILLER, 1)?;
     }
     stage
         .statement
-        .note("22 deposits to account 99 have led to snapshots");
+        .note("22 deposits to another account have led to snapshots");
     stage.catch_up()
 }
 
@@ -150,7 +150,7 @@ pub(crate) fn all_nodes_die(stage: &mut Stage<'_>) -> Result<()> {
     }
     stage.kill(&ALL);
     stage.revive(&ALL)?;
-    stage.audit(&[1, 2, 99])
+    stage.audit(&[1, 2, FILLER])
 }
 
 /// Afterwards, every answer comes from a node that began with the leader's snapshot.
@@ -172,7 +172,7 @@ pub(crate) fn new_member(stage: &mut Stage<'_>) -> Result<()> {
     stage.transfer(1, 2, 30)?;
     pass_a_snapshot(stage)?;
     replace_all_nodes(stage)?;
-    stage.audit(&[1, 2, 99])
+    stage.audit(&[1, 2, FILLER])
 }
 
 /// Returns orders that would all get another answer if they were carried out again.
@@ -190,8 +190,23 @@ pub(crate) fn repeated_orders(stage: &mut Stage<'_>) -> Result<()> {
     for (node, order) in ALL.into_iter().zip(outdated_orders(stage)?) {
         stage.ask(node, order)?;
     }
+    stage.deposit(5, u64::MAX)?;
+    let refused = stage.deposit(5, 1)?;
+    stage.transfer(5, 6, 1)?;
+    stage.ask(1, refused)?;
     // With a new id, the same words are a new order.
-    stage.deposit(1, 100)?;
+    for id in [0, 1 << 32, u64::MAX, 0] {
+        let (from, to, amount) = (None, 7, 100);
+        stage.ask(
+            1,
+            Order::Pay {
+                id,
+                from,
+                to,
+                amount,
+            },
+        )?;
+    }
     stage.audit(&[1, 2, 3, 4])
 }
 
@@ -223,6 +238,18 @@ pub(crate) fn answers_survive(stage: &mut Stage<'_>) -> Result<()> {
     stage.audit(&[1, 2, 3, 4])
 }
 
+/// Waits for the clients to end. None may give up early.
+fn expect_persistence(stage: &mut Stage<'_>) -> Result<()> {
+    stage.await_customers()?;
+    let mut given_up = stage.customers.iter().flat_map(|it| &it.gave_up);
+    // A client may stop just before its deadline, if it has no time for another attempt.
+    if given_up.any(|(_, after)| *after < RETRY_FOR * 9 / 10) {
+        let why = "A client gave up without an answer in less than ten seconds.";
+        return Err(Stop::Broken(why.into()));
+    }
+    Ok(())
+}
+
 pub(crate) fn leader_dies(stage: &mut Stage<'_>) -> Result<()> {
     stage.deposit(1, 100)?;
     let orders = [stage.order(Some(1), 2, 30), stage.order(None, 1, 5)];
@@ -230,13 +257,7 @@ pub(crate) fn leader_dies(stage: &mut Stage<'_>) -> Result<()> {
     stage.kill(&nodes[..1]);
     stage.revive(&nodes[1..])?;
     stage.send(&nodes, &[Order::Balance(3)]);
-    stage.await_customers()?;
-    let mut given_up = stage.customers.iter().flat_map(|it| &it.gave_up);
-    if given_up.any(|(_, after)| *after < RETRY_FOR * 9 / 10) {
-        let why =
-            "A client gave up in less than ten seconds, although two of its nodes were alive.";
-        return Err(Stop::Broken(why.into()));
-    }
+    expect_persistence(stage)?;
     stage.settle()?;
     stage.audit(&[1, 2])
 }
@@ -247,7 +268,7 @@ pub(crate) fn client_gives_up(stage: &mut Stage<'_>) -> Result<()> {
     stage.kill(&nodes[1..]);
     stage.send(&nodes, &[order]);
     expect_leader(stage, nodes[0])?;
-    stage.await_customers()?;
+    expect_persistence(stage)?;
     let ending = stage.customers[0].gave_up.take();
     if ending.is_none() && stage.receipts.is_empty() {
         let why = "The client must give up within 30 seconds.";
@@ -336,5 +357,5 @@ pub(crate) fn storm(stage: &mut Stage<'_>) -> Result<()> {
         stage.settle()?;
         stage.catch_up()?;
     }
-    stage.audit(&(1..=2 * GUSTS).collect::<Vec<_>>())
+    (0..GUSTS).try_for_each(|gust| stage.audit(&[2 * gust + 1, 2 * gust + 2]))
 }

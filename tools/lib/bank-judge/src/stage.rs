@@ -18,6 +18,8 @@ pub(crate) const RETRY_FOR: Duration = Duration::from_secs(10);
 const PROMPT: Duration = Duration::from_secs(1);
 /// Enough for a client's first few retries, and well below an election timeout.
 const HOLD: Duration = Duration::from_millis(300);
+/// The account for orders that only make the log longer.
+pub(crate) const FILLER: u32 = 99;
 
 pub(crate) type Result<T> = std::result::Result<T, Stop>;
 
@@ -285,17 +287,7 @@ impl<'a> Stage<'a> {
         self.dismiss();
         let receipts = mem::take(&mut self.receipts);
         if !self.bank.explains(&receipts) {
-            return Err(Stop::Broken(match &receipts[..] {
-                [only] => format!(
-                    "The last answer should be: {}.",
-                    self.bank.right_answer(only.order)
-                ),
-                _ => format!(
-                    "A bank that serves one order at a time, each between `sent` and `ended`,\n\
-                     could not have given the last {} answers.",
-                    receipts.len()
-                ),
-            }));
+            return Err(Stop::Broken(self.bank.object_to(&receipts)));
         }
         for receipt in receipts {
             self.bank.book(receipt.order, receipt.answer);
@@ -338,8 +330,14 @@ impl<'a> Stage<'a> {
     pub(crate) fn audit(&mut self, accounts: &[u32]) -> Result<()> {
         self.catch_up()?;
         let leader = self.leader()?;
-        accounts
-            .iter()
-            .try_for_each(|&it| self.ask(leader, Order::Balance(it)).map(drop))
+        for &account in accounts {
+            self.send(&[leader], &[Order::Balance(account)]);
+            // The other side of a transfer may explain it.
+            self.statement
+                .focus
+                .extend(accounts.iter().filter(|&&it| it != FILLER));
+            self.settle()?;
+        }
+        Ok(())
     }
 }

@@ -32,7 +32,7 @@ impl Statement {
             .map(usize::to_string)
             .collect::<Vec<_>>()
             .join(",");
-        let line = format!("{sent:5.2}{now:7.2}  {via:5}  {order:29}  {told:.200}\n");
+        let line = format!("{sent:5.2}{now:7.2}  {via:5}  {order:30}  {told:.200}\n");
         self.lines.push((Some(order), line));
     }
 
@@ -52,7 +52,7 @@ impl Statement {
 fn table<'a>(lines: impl Iterator<Item = &'a (Option<Order>, String)>) -> String {
     let lines: String = lines.map(|(_, line)| line.as_str()).collect();
     format!(
-        " sent  ended  via    {:29}  the customer was told\n{lines}",
+        " sent  ended  via    {:30}  the customer was told\n{lines}",
         "order"
     )
 }
