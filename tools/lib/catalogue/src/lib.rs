@@ -401,6 +401,7 @@ mod tests {
             "11-restart.md",
             "11-first-start.md",
             "11-membership.md",
+            "11-finale.md",
         ];
         assert_eq!(names, expected);
         let chapters = read(&root).unwrap();
