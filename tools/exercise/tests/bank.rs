@@ -38,7 +38,7 @@ fn a_program_that_is_no_bank_is_sent_back_to_the_first_milestone() {
     let folder = tempfile::tempdir().unwrap();
     write_crate(&folder.path().join("own"), "fn main() { panic!() }");
     let said = [
-        "BROKEN A deposit is kept",
+        "BROKEN Money outlives",
         "they were not judged",
         "own/target/judge/cluster-",
         "cargo exercise hint bank.1",

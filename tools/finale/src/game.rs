@@ -38,7 +38,7 @@ pub(crate) struct Game<'a> {
     /// The term of that leader.
     term: u64,
     requests: usize,
-    timeout: Duration,
+    pub(crate) timeout: Duration,
 }
 
 impl<'a> Game<'a> {

@@ -31,8 +31,13 @@ pub(crate) fn run(game: &mut Game<'_>) -> Result<()> {
     say!("{}", game.timeline.lines().join("\n"));
     result?;
     if game.cluster.nodes().iter().all(Node::is_running) {
-        say!("\nChecking that the nodes agree.");
+        say!(
+            "\nWaiting up to {} s for the nodes to agree.",
+            game.timeout.as_secs()
+        );
         game.await_agreement()?;
+    } else {
+        say!("\nNot all nodes are running, so their sums were not compared.");
     }
     say!(
         "\nNo promise was broken in {} answers.",

@@ -50,7 +50,7 @@ pub fn starter(repository: &Path) -> io::Result<(Sources, String)> {
         ""
     };
     let origin = format!(
-        "a copy of your {ORIGINAL}, because that has 11d's `remove`.{later}\n\
+        "a copy of your {ORIGINAL}.{later}\n\
          If you prefer our program from chapter 11, delete the copy, and run this again with\n\
          {ORIGINAL} renamed."
     );

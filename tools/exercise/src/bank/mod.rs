@@ -17,7 +17,7 @@ use crate::{aid, say};
 pub(crate) const NAME: &str = "bank";
 pub(crate) const PAGE: &str = "book/src/bank.md";
 pub(crate) const SOLUTION: &str =
-    "`cargo start bank --finished` writes our solution into a folder of its own";
+    "`cargo start bank --finished` writes our solution to target/bank-solution";
 /// Every milestone depends on this promise, because a bank that does nothing keeps some others.
 pub(crate) static FOUNDATION: &Promise = &PROMISES[0];
 

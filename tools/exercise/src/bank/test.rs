@@ -66,7 +66,7 @@ fn judge(
     for promise in [FOUNDATION].into_iter().chain(others) {
         let milestone = Milestone(promise.milestone);
         if !milestones.contains(&milestone) {
-            say!("\nEvery milestone needs this promise of {milestone}");
+            say!("\nFirst, one promise of {milestone}, on which all others depend");
         } else if verdicts.last().is_none_or(|it| it.0 != milestone) {
             say!("\n{}", milestone.heading());
         }

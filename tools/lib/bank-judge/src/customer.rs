@@ -87,7 +87,7 @@ impl Customer {
     /// Ends the client, if it still runs.
     pub(crate) fn leave(self, statement: &mut Statement) {
         if let Some(&order) = self.orders.front().filter(|_| self.call.is_some()) {
-            statement.enter(order, &self.via, self.sent, "nothing");
+            statement.enter(order, &self.via, self.sent, "nothing yet");
         }
     }
 }

@@ -70,19 +70,19 @@ pub fn judge(executable: &Path, scratch: &Path, promise: &Promise) -> Result<Ver
             continue;
         }
         let statement = stage.close();
+        let Promise { text, help, .. } = promise;
         // On a full disk, this fails, so a node that has stopped for that reason costs no points.
         let file = program.folder().join("statement.txt");
-        fs::write(&file, format!("{}\n{why}\n", statement.whole()))
+        fs::write(&file, format!("{text}.\n\n{}\n{why}\n", statement.whole()))
             .map_err(|error| Failure::file("write", &file, &error))?;
         let (verdict, ending): (fn(Report) -> Verdict, _) = if is_broken {
-            let Promise { text, help, .. } = promise;
             (
                 Verdict::Broken,
                 format!("The promise: {text}.\nSee {help}."),
             )
         } else {
-            let advice = "If this computer is busy, try again later.\n\
-                          If not, `cargo finale` shows whether your cluster still works.";
+            let advice = "The nodes' output, or `cargo finale`, may show why.\n\
+                          If this computer is busy, try again later.";
             (
                 Verdict::Undecided,
                 format!("No verdict in {ATTEMPTS} attempts. {advice}"),

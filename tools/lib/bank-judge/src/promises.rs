@@ -39,12 +39,12 @@ macro_rules! promises {
 
 /// In the order of the milestones.
 pub static PROMISES: [Promise; 16] = promises! {
-    1 money_in_the_cluster "A deposit is kept by the cluster, and nowhere else"
+    1 money_in_the_cluster "Money outlives the leader, but not the whole cluster"
         "10b, \"The outcome of a proposal\""
     1 through_any_node "Deposits, transfers and balances work through any node"
         "10b, \"Finding the leader\""
-    1 awkward_orders "A refused order changes nothing, and no order stops a node"
-        "07, \"Saving the promotion\""
+    1 awkward_orders "Awkward orders get the right answer, and a refusal changes nothing"
+        "07, \"A command that stops every node\""
     2 transfers_together "Transfers that arrive together never overdraw an account"
         "02, \"The idea\""
     2 deposits_together "Deposits that arrive together all count"
@@ -52,7 +52,7 @@ pub static PROMISES: [Promise; 16] = promises! {
     3 done_without_a_majority "An order is acknowledged only when a majority has it"
         "05b, \"A leader is cut off\""
     3 all_nodes_die "The accounts survive snapshots, and kill -9 on all nodes"
-        "11b, \"Replay\""
+        "06, \"Take a snapshot and compact the log\""
     3 new_member "A new member gets the accounts"
         "06, \"A newcomer\""
     4 repeated_orders "A repeated order changes nothing, and gets its first answer"
@@ -60,7 +60,7 @@ pub static PROMISES: [Promise; 16] = promises! {
     4 copies_together "Copies of an order that arrive together count once"
         "02, \"The idea\""
     4 answers_survive "The first answers survive a new leader, snapshots and restarts"
-        "11b, \"Replay\""
+        "06, \"Persist the snapshot\""
     4 leader_dies "The client gets through the leader's death"
         "10b, \"Asking again\""
     4 client_gives_up "The client tries for 10 to 30 seconds, and its exit code is true"

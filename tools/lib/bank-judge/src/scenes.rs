@@ -50,7 +50,8 @@ fn pass_a_snapshot(stage: &mut Stage<'_>) -> Result<()> {
     stage
         .statement
         .note("22 deposits to another account have led to snapshots");
-    stage.catch_up()
+    stage.statement.focus.clear();
+    Ok(())
 }
 
 pub(crate) fn money_in_the_cluster(stage: &mut Stage<'_>) -> Result<()> {
@@ -123,29 +124,28 @@ pub(crate) fn deposits_together(stage: &mut Stage<'_>) -> Result<()> {
 }
 
 /// `danger` says what could make an answer of a leader without followers wrong.
-fn expect_silence(stage: &mut Stage<'_>, orders: &[Order], danger: &str) -> Result<()> {
-    stage.deposit(1, 100)?;
-    let nodes = hold(stage, orders, 1)?;
-    if !stage.receipts.is_empty() {
-        let why = format!(
-            "Node {} answered without hearing from any other node.",
-            nodes[0]
-        );
-        return Err(Stop::Broken(format!("{why}\n{danger}")));
+fn expect_silence(stage: &Stage<'_>, leader: usize, danger: &str) -> Result<()> {
+    if stage.receipts.is_empty() {
+        return Ok(());
     }
-    stage.revive(&nodes[1..])?;
-    stage.settle()
+    let why = format!("Node {leader} answered without hearing from any other node.\n{danger}");
+    Err(Stop::Broken(why))
 }
 
 pub(crate) fn done_without_a_majority(stage: &mut Stage<'_>) -> Result<()> {
+    stage.deposit(1, 100)?;
     let orders = [stage.order(None, 1, 5), stage.order(Some(1), 2, 30)];
-    expect_silence(stage, &orders, "If it died now, the order could be lost.")
+    let nodes = hold(stage, &orders, 1)?;
+    expect_silence(stage, nodes[0], "If it died now, the order could be lost.")?;
+    stage.revive(&nodes[1..])?;
+    stage.settle()
 }
 
 pub(crate) fn all_nodes_die(stage: &mut Stage<'_>) -> Result<()> {
     stage.deposit(1, 100)?;
     pass_a_snapshot(stage)?;
-    for amount in [30, 500, 5] {
+    // Every entry moves money, so a snapshot that is off by one entry shows.
+    for amount in [30, 20, 10, 5] {
         stage.transfer(1, 2, amount)?;
     }
     stage.kill(&ALL);
@@ -243,9 +243,10 @@ fn expect_persistence(stage: &mut Stage<'_>) -> Result<()> {
     stage.await_customers()?;
     let mut given_up = stage.customers.iter().flat_map(|it| &it.gave_up);
     // A client may stop just before its deadline, if it has no time for another attempt.
-    if given_up.any(|(_, after)| *after < RETRY_FOR * 9 / 10) {
-        let why = "A client gave up without an answer in less than ten seconds.";
-        return Err(Stop::Broken(why.into()));
+    if let Some((_, after)) = given_up.find(|it| it.1 < RETRY_FOR * 9 / 10) {
+        let seconds = after.as_secs_f32();
+        let why = format!("A client gave up after {seconds:.2} seconds, but must try for 10.");
+        return Err(Stop::Broken(why));
     }
     Ok(())
 }
@@ -313,8 +314,14 @@ pub(crate) fn node_behind(stage: &mut Stage<'_>) -> Result<()> {
 }
 
 pub(crate) fn balance_without_a_majority(stage: &mut Stage<'_>) -> Result<()> {
+    stage.deposit(1, 100)?;
+    // Refusing every balance must not be a way to pass.
+    stage.audit(&[1])?;
+    let nodes = hold(stage, &[Order::Balance(1); 2], 1)?;
+    // A bank may fall back on its own state only after a timeout.
+    stage.await_customers()?;
     let danger = "For all that it knows, they have elected a leader, and emptied the account.";
-    expect_silence(stage, &[Order::Balance(1); 2], danger)
+    expect_silence(stage, nodes[0], danger)
 }
 
 /// Each gust has two accounts of its own, so a failure can be told in a few orders.

@@ -155,7 +155,8 @@ impl<'a> Cluster<'a> {
     /// Starts the next node. The first one founds the cluster, and the others join through it.
     pub fn add(&mut self) -> Result<(), Error> {
         let id = self.nodes.len() + 1;
-        let address = self.vacated.pop().or_else(|| self.ports.next_address());
+        let unused = || group::exclusively(|| self.ports.next_address());
+        let address = self.vacated.pop().or_else(unused);
         let address = address.ok_or_else(|| Error::Machine("no port is free".into()))?;
         let arguments = match self.nodes.first() {
             Some(via) => format!("join {address} node-{id} --id {id} --via {}", via.address),

@@ -2,12 +2,21 @@
 
 use std::io;
 use std::process::{Command, Stdio};
+use std::sync::Mutex;
 
 use harness::Process;
 
 /// Waits for the end of its input, which comes even if this program gets `kill -9`. A group with a
 /// paused member also receives SIGHUP at that moment.
 const WATCHDOG: &str = "trap '' HUP; read -r line; kill -s KILL 0";
+
+/// Keeps other threads from starting a process while `action` runs. For a moment, that process
+/// would inherit our open files: a probed port would be in use, and a copied executable busy.
+pub(crate) fn exclusively<T>(action: impl FnOnce() -> T) -> T {
+    static STARTING: Mutex<()> = Mutex::new(());
+    let _guard = STARTING.lock();
+    action()
+}
 
 /// Ctrl-C does not reach the members, so it cannot be mistaken for a crash of theirs.
 pub(crate) struct Group {
@@ -38,7 +47,7 @@ impl Drop for Group {
 #[cfg(unix)]
 fn start_in(group: u32, command: &mut Command) -> io::Result<Process> {
     use std::os::unix::process::CommandExt;
-    Process::start(command.process_group(group.cast_signed()))
+    exclusively(|| Process::start(command.process_group(group.cast_signed())))
 }
 
 #[cfg(not(unix))]

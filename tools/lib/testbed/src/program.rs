@@ -11,7 +11,7 @@ use tempfile::TempDir;
 use toolkit::failure::Failure;
 
 use crate::Error;
-use crate::group::Group;
+use crate::group::{Group, exclusively};
 
 /// The most bytes that are read from each output of a client.
 const MAX_OUTPUT: u64 = 64 << 10;
@@ -33,7 +33,8 @@ impl Program {
             .and_then(|()| TempDir::with_prefix_in("cluster-", parent))
             .map_err(|error| Failure::file("create a folder in", parent, &error))?;
         let copy = folder.path().join("program");
-        fs::copy(executable, &copy).map_err(|error| Failure::file("copy", executable, &error))?;
+        exclusively(|| fs::copy(executable, &copy))
+            .map_err(|error| Failure::file("copy", executable, &error))?;
         Ok(Self {
             group,
             executable: copy,
