@@ -56,7 +56,7 @@ fn each_student_gets_one_mark_for_their_own_bank_and_tasks() {
     }
     write_crate(&class.join("ben/bank"), "fn main() { typo }");
     let small = Sources::finished(root, Chapter::new(11).unwrap()).unwrap();
-    for folder in ["chris/mine/bank", "dora/mine/small"] {
+    for folder in ["chris/mine/bank", "dora/mine/small", "emil/mine/bank"] {
         small.write(&class.join(folder)).unwrap();
     }
     // The judge takes SIGKILL for the machine's doing.

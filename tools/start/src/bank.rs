@@ -9,10 +9,10 @@ use crate::{Chapter, MANIFEST, Page, Replay, Sources};
 /// The reader's bank, relative to the repository.
 pub const FOLDER: &str = "mine/bank";
 /// Our solution as listings, so that a repository that is handed in has no second bank in it.
-pub const SOLUTION_PAGE: &str = "exercises/bank/solution.md";
+pub const SOLUTION_PAGE: &str = "tools/start/bank/solution.md";
 
 const ORIGINAL: &str = "mine/small";
-const SUPPLIED: &str = "exercises/bank/order.rs";
+const SUPPLIED: &str = "tools/start/bank/order.rs";
 const PARSER: &str = "src/order.rs";
 
 /// Returns the crate to begin with, and a text that tells the reader whose it is, and why.

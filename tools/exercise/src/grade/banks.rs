@@ -100,19 +100,11 @@ impl<'a> Banks<'a> {
     ) -> Result<Vec<TaskScore>, Failure> {
         let mut best = self.untried();
         let mut banks = crate_search::find(student, FOLDER);
-        let doubt = if banks.is_empty() {
-            crate_search::misplaced_bank(student)
-        } else {
-            crate_search::crowd(student, &banks)
-        };
-        if let Some(why) = doubt {
+        if let Some(why) = crate_search::crowd(student, &banks) {
             for task in &mut best {
                 task.leave_open(&why);
             }
             return Ok(best);
-        }
-        if banks.is_empty() && !student.entries.is_empty() {
-            notes.push(format!("found no bank, such as {FOLDER}"));
         }
         notes.extend(crate_search::remove_spare_copies(
             &mut banks,
@@ -136,6 +128,14 @@ impl<'a> Banks<'a> {
                 }
             }
             versions::improve(&mut best, tasks);
+        }
+        // A student may have started `mine/bank`, and then gone on typing in `mine/small`.
+        if let Some(why) = crate_search::misplaced_bank(student) {
+            for task in best.iter_mut().filter(|it| it.held < it.claims.len()) {
+                task.leave_open(&why);
+            }
+        } else if banks.is_empty() && !student.entries.is_empty() {
+            notes.push(format!("found no bank, such as {FOLDER}"));
         }
         Ok(best)
     }
@@ -206,7 +206,13 @@ fn judge(executable: &Path, scratch: &Path, promise: &Promise) -> Result<ClaimSc
     match bank_judge::judge(executable, scratch, promise)? {
         Verdict::Kept => score.holds = true,
         // It is not shortened, because its conclusion comes last.
-        Verdict::Broken(report) => score.why = Some(report.statement),
+        Verdict::Broken(report) => {
+            let command = format!("cargo exercise test bank.{}", promise.milestone);
+            score.why = Some(format!(
+                "{}\nTo try it yourself: {command}",
+                report.statement
+            ));
+        }
         Verdict::Undecided(report) => {
             score.leave_open(&format!("{UNDECIDED}\n\n{}", report.statement));
         }

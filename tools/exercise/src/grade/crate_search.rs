@@ -100,7 +100,9 @@ fn takes_orders(folder: &Path) -> bool {
 /// The note on a bank that [`find`] has skipped, because it is in a chapter's folder.
 pub(super) fn misplaced_bank(student: &Student<'_>) -> Option<String> {
     let mut all = find_all(student, BANK).into_iter();
-    let main = all.find(|it| takes_orders(&it.folder))?.main;
+    let main = all
+        .find(|it| !is_bank(&it.folder) && takes_orders(&it.folder))?
+        .main;
     Some(format!(
         "{} looks like a bank. If it is, move its crate to {BANK}",
         main.display()

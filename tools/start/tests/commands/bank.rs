@@ -4,9 +4,9 @@ use crate::repository::{MANIFEST, Repository, run};
 
 fn repository() -> Repository {
     let repository = Repository::new();
-    repository.write("exercises/bank/order.rs", "// order\n");
+    repository.write("tools/start/bank/order.rs", "// order\n");
     let solution = "```rust,append=src/main.rs\n// bank\n```\n";
-    repository.write("exercises/bank/solution.md", solution);
+    repository.write("tools/start/bank/solution.md", solution);
     repository
 }
 

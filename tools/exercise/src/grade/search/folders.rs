@@ -57,23 +57,10 @@ enum Scope {
     Engines,
 }
 
-/// Whether this is `exercises/bank`, which has no file that a student edits.
-fn is_the_books_bank(folder: &Path) -> bool {
-    ["order.rs", "solution.md"]
-        .iter()
-        .all(|it| folder.join(it).is_file())
-}
-
 impl Search<'_, '_> {
-    pub(crate) fn look_into(&mut self, folder: &Path, mut place: Place) {
-        if is_the_books_bank(folder) {
-            return;
-        }
+    pub(crate) fn look_into(&mut self, folder: &Path, place: Place) {
         // A bank has files such as `bank.rs` and `client.rs`, which are also the names of tasks.
         let is_bank = crate_search::is_bank(folder);
-        if is_bank {
-            place.scope = place.scope.max(Scope::Evident);
-        }
         let entries = match fs::read_dir(folder) {
             Ok(entries) => entries.flatten(),
             Err(error) => return self.obstacle(folder, &format!("cannot be read: {error}")),
@@ -116,7 +103,7 @@ impl Search<'_, '_> {
                     || has_sources && NOT_ANSWERS.contains(&&*name);
                 // The chapters have readers keep their programs and data in the repository.
                 let is_the_readers =
-                    ["mine", "data"].contains(&&*name) && folder.join(FOLDER).is_dir();
+                    ["mine", "data"].contains(&&*name) && (is_bank || folder.join(FOLDER).is_dir());
                 let scope = if is_the_books {
                     Scope::Engines
                 } else if is_the_readers || names::is_hidden(&name) {
