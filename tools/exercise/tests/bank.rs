@@ -20,7 +20,7 @@ fn expect(folder: &Path, arguments: &str, code: i32, pieces: &[&str]) {
     let output = command.current_dir(folder).output().unwrap();
     let said = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
     assert_eq!(output.status.code(), Some(code), "{said}");
-    let words = Vec::from_iter(said.split_whitespace()).join(" ");
+    let words = said.split_whitespace().collect::<Vec<_>>().join(" ");
     for piece in pieces {
         assert!(words.contains(piece), "nothing about {piece:?} in:\n{said}");
     }
