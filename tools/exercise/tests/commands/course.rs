@@ -45,11 +45,13 @@ impl Course {
         let mut files = Files::new();
         for folder in [
             "exercises/raft",
+            "tools/lib/bank-judge",
             "tools/lib/catalogue",
             "tools/lib/diagram",
             "tools/exercise",
             "tools/test/harness",
             "tools/start",
+            "tools/lib/testbed",
             "tools/lib/toolkit",
         ] {
             gather(&real, Path::new(folder), &mut files).unwrap();

@@ -267,9 +267,9 @@ fn a_bank_is_neither_a_chapter_s_program_nor_an_answer_to_a_task() {
     expect(&tiny, "grade class 01.program", 1, &["anna 1/2", "ben ?"]);
 
     tiny.write("class/ben/bank/src/double.rs", RIGHT);
-    expect(&tiny, "grade class/ben 01.1", 0, &["ben -"]);
+    expect(&tiny, "grade class/ben 01.1 --single", 0, &["ben -"]);
     tiny.write("class/ben/bank/double.rs", RIGHT);
-    expect(&tiny, "grade class/ben 01.1", 0, &["ben 2/2"]);
+    expect(&tiny, "grade class/ben 01.1 --single", 0, &["ben 2/2"]);
 }
 
 #[test]
