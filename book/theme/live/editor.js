@@ -26,7 +26,7 @@ export class Editor {
     constructor(name, onType, onMove) {
         this.name = name;
         const layers = html("div", "layers", this.#copy, this.#field);
-        this.element = html("div", "editor scroller", html("p", {}, `fn ${name}() -> Result<()> {`), layers, html("p", {}, "Ok(()) }"));
+        this.element = html("div", "editor", html("p", {}, `fn ${name}() -> Result<()> {`), layers, html("p", {}, "Ok(()) }"));
         const move = (line) => {
             onMove(line);
             this.point(line);
@@ -103,6 +103,17 @@ export class Editor {
         rows.forEach((row, at) => row.classList.toggle("picked", at + 1 === this.line));
         this.onPoint();
         return rows[this.line - 1];
+    }
+
+    /**
+     * Marks the statement that is playing, and scrolls to it. The page, the caret and the picked line stay.
+     * @param {number[]} [lines] Its first and last line. Without them, the mark is removed.
+     */
+    markPlaying([first, last = first] = []) {
+        const rows = [...this.#copy.children];
+        rows.forEach((row, at) => row.classList.toggle("playing", first <= at + 1 && at + 1 <= last));
+        // If the statement does not fit, its beginning matters most.
+        [rows[last - 1], rows[first - 1]].filter(Boolean).forEach((row) => reveal(row, this.element));
     }
 
     /** Marks the lines that have failed. */

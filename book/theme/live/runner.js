@@ -209,7 +209,7 @@ addEventListener("pagehide", () => {
 
 /** `saved` is the reader's version of the story, which the storage has under `key`, or null. */
 export async function open(place, { engine, folder, key, saved }) {
-    const [ask] = await Promise.all([loadEngine(engine), loadStyle("runner.css", folder)]);
+    const [ask] = await Promise.all([loadEngine(engine), loadStyle("editor.css", folder), loadStyle("runner.css", folder)]);
     const runner = new Runner(place, ask, key);
     runner.begin(saved);
     return runner;
