@@ -49,19 +49,11 @@
         return line;
     };
 
-    const commandsOf = (code) => {
-        // In other blocks, a line that begins with `>` is output.
-        const prompt = code.closest("figure.listing") ? /^[$>] / : /^\$ /;
-        const typed = [];
-        for (const line of code.textContent.split("\n")) {
-            if (typed.at(-1)?.endsWith("\\")) {
-                typed.push(line);
-            } else if (prompt.test(line)) {
-                typed.push(line.slice(2));
-            }
-        }
-        return typed.join("\n");
-    };
+    // A key such as ^C cannot be pasted.
+    const commandsOf = (code) => [...code.querySelectorAll(".command")]
+        .map((line) => line.textContent.replace(/^[$>] |\n$/g, ""))
+        .filter((line) => !/^\^[A-Z]$/.test(line))
+        .join("\n");
 
     for (const code of document.querySelectorAll("main pre > code")) {
         // mdBook's own button lies on top of the code.

@@ -12,6 +12,7 @@ import * as plain from './checks/plain.mjs';
 import * as search from './checks/search.mjs';
 import * as tables from './checks/tables.mjs';
 import * as tour from './checks/tour.mjs';
+import * as typesetting from './checks/typesetting.mjs';
 import * as live from './live/jobs.mjs';
 import { THEMES, WIDTHS } from './views.mjs';
 
@@ -99,6 +100,9 @@ export function jobs(folder, address, wanted, found, loaded, only = []) {
     }
     if (wanted === '' || wanted === 'index') {
         list.push(...place.jobs(folder, address, found));
+    }
+    if (names.includes(typesetting.PAGE)) {
+        list.push(...typesetting.jobs(address, found).map((job) => forPage(typesetting.PAGE, job)));
     }
     list.push(...tables.jobs(address, all, found));
     list.push(...live.jobs(folder, address, all, names, found));

@@ -4,7 +4,8 @@ use std::fmt;
 
 use start::listing::{Action, is_inside_crate};
 
-const SEPARATOR: &str = " · ";
+/// What stands between the parts of a caption.
+pub(crate) const SEPARATOR: &str = " · ";
 
 const TERMINAL: &str = "Terminal ";
 const IN_REPOSITORY: &str = "first go to the repository's folder";

@@ -52,7 +52,8 @@ pub(crate) fn parse(text: &str) -> Vec<Exchange> {
     exchanges
 }
 
-fn input_of(line: &str) -> Option<Input> {
+/// Returns `None` for a line of output.
+pub(crate) fn input_of(line: &str) -> Option<Input> {
     match (line, line.split_once(' ')) {
         ("^C" | "^D" | "^Z", _) => Some(Input::Key(line.as_bytes()[1] - b'@')),
         (_, Some(("$", command))) => Some(Input::Command(command.to_owned())),

@@ -29,7 +29,7 @@ fn a_listing_gets_a_caption_with_the_path_of_its_file() {
     book.run(&["build"]).assert_success();
     let html = book.read("target/book/page.html");
     let start = "<figure class=\"listing\">\n\
-                 <figcaption>chapters/01/src/main.rs</figcaption>\n\
+                 <figcaption><b>chapters/01/src/main.rs</b></figcaption>\n\
                  <pre><code class=\"language-rust\">fn main() {\n";
     assert!(html.contains(start), "{html}");
     assert!(html.contains("}</code></pre>\n</figure>"), "{html}");

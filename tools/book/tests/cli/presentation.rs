@@ -40,6 +40,18 @@ fn changed_words_are_marked_only_in_lines_that_resemble_each_other() {
 }
 
 #[test]
+fn the_headings_of_gits_diffs_become_words() {
+    let book = Book::with_page(
+        "# Page\n\n```diff\n--- a/log.rs\n+++ b/log.rs\n\
+         @@ -3 +3 @@\n-a\n@@ -26,2 +26,1 @@ impl Log {\n-b\n```\n",
+    );
+    assert_shows(
+        &book,
+        &[">log.rs\n<", ">line 3\n<", ">line 26, below impl Log\n<"],
+    );
+}
+
+#[test]
 fn output_shows_what_varies_what_is_left_out_and_what_may_wrap() {
     let book = Book::with_page(
         "# Page\n\n```console\n$ run\nerror: node «2» is«» down\n[...]\n\

@@ -35,10 +35,10 @@ fn captions_say_what_to_do_and_the_check_runs_no_terminal_block() {
     book.check().assert_success();
     let html = book.read("target/book/01-page.html");
     for text in [
-        ">src/node.rs · add at the end<",
-        ">src/node.rs · add after fn f<",
-        ">Terminal 2 · in the same folder as terminal 1 · leave it running<",
-        ">proto/a.proto · nothing to type<",
+        ">src/node.rs</b> · add at the end<",
+        ">src/node.rs</b> · add after fn f<",
+        ">Terminal 2</b> · in the same folder as terminal 1 · leave it running<",
+        ">proto/a.proto</b> · nothing to type<",
         "<summary><code>Cargo.toml</code> (1 line)</summary>",
     ] {
         assert!(html.contains(text), "the page lacks {text}");
@@ -47,6 +47,47 @@ fn captions_say_what_to_do_and_the_check_runs_no_terminal_block() {
     assert_eq!(
         ["message B", "message C"].map(|it| html.matches(it).count()),
         [2, 1]
+    );
+}
+
+#[test]
+fn a_caption_names_the_function_and_explains_diffs_once() {
+    let book = chapter(
+        "# Chapter\n\n```diff,edit=a.rs\n@@ fn f\n-a\n```\n\n\
+         ```diff,edit=a.rs\n@@ impl From<A>\n-b\n```\n\n\
+         ```diff,edit=a.rs\n@@ fn g\n-c\n@@ fn h\n-d\n```\n\n\
+         ```diff,try=a.rs\n@@ fn i\n-e\n```\n",
+    );
+    book.run(&["build"]).assert_success();
+    let html = book.read("target/book/01-page.html");
+    for text in [
+        "a.rs</b> · fn f · add the + lines, delete the − lines<",
+        "a.rs</b> · impl From&lt;A&gt;<",
+        "a.rs</b></figcaption>",
+        ">fn g\n<",
+        ">fn h\n<",
+        "a.rs</b> · fn i · try this change, and undo it",
+    ] {
+        assert!(html.contains(text), "the page lacks {text}");
+    }
+    assert!(!html.contains("@@"));
+}
+
+#[test]
+fn only_what_the_reader_types_is_marked_as_a_command() {
+    let book = chapter(
+        "# Chapter\n\n```console,terminal=1\n$ run \\\n  on\nready \\\nnow\n> get\n^C\n```\n\n\
+         ```console\n$ show\n> quoted\n```\n\n```sh\nls\n```\n",
+    );
+    book.run(&["build"]).assert_success();
+    let html = book.read("target/book/01-page.html");
+    let marked = html.split("<span class=\"command\"").skip(1);
+    let lines: Vec<&str> = marked
+        .filter_map(|it| it.split(['>', '\n']).nth(1))
+        .collect();
+    assert_eq!(
+        lines,
+        ["$ run \\", "  on", "&gt; get", "^C", "$ show", "ls"]
     );
 }
 

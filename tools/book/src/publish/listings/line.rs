@@ -8,7 +8,7 @@ use diagram::frame::escape_content as escape;
 const ALWAYS_FITS: usize = 34;
 /// Code of this length without a space may not fit beside its indentation.
 const LONG_WORD: usize = 20;
-/// As in `book.css`.
+/// As in `listings.css`.
 const TAB_SIZE: usize = 4;
 
 /// Tags add no characters, so the text is copied as it was written.

@@ -1,4 +1,5 @@
-//! Marks a program's output: what differs between runs, what is left out, and what must not wrap.
+//! Marks a terminal's text: what is typed, what differs between runs, what is left out, and what
+//! must not wrap.
 
 use std::sync::LazyLock;
 
@@ -6,6 +7,7 @@ use regex::Regex;
 
 use super::line::Line;
 use crate::publish::page::pattern;
+use crate::reader::transcript;
 
 /// In a `console` block, these enclose text that differs from run to run.
 pub(crate) const GUILLEMETS: [char; 2] = ['«', '»'];
@@ -15,14 +17,37 @@ const VARIES: [&str; 2] = [
     "</span>",
 ];
 
-/// A line of a `console` block.
-pub(super) fn recorded(text: &str) -> Line {
+/// The lines of a `console` block. Only in the reader's own terminal is `>` a prompt too.
+pub(super) fn session(text: &str, is_readers: bool) -> Vec<Line> {
+    let mut continues = false;
+    let line = |text: &str| {
+        let is_input = continues
+            || text.starts_with("$ ")
+            || (is_readers && transcript::input_of(text.trim_end()).is_some());
+        continues = is_input && text.trim_end().ends_with('\\');
+        if is_input {
+            input(text)
+        } else {
+            recorded(text)
+        }
+    };
+    text.split_inclusive('\n').map(line).collect()
+}
+
+/// A line that is typed into a terminal.
+pub(super) fn input(text: &str) -> Line {
+    // The marks of an option and of varying text could overlap.
+    let line = if text.contains(GUILLEMETS) {
+        recorded(text)
+    } else {
+        Line::command(text)
+    };
+    line.with_class("command")
+}
+
+fn recorded(text: &str) -> Line {
     if text.trim() == "[...]" {
         return Line::new(&text.replace("[...]", "⋯ lines left out")).with_class("gap");
-    }
-    // The marks of an option and of varying text could overlap.
-    if text.starts_with("$ ") && !text.contains(GUILLEMETS) {
-        return Line::command(text);
     }
     let mut line = plain(&text.replace(GUILLEMETS, ""));
     let mut start = 0;
@@ -41,6 +66,8 @@ pub(super) fn plain(text: &str) -> Line {
         let patterns = [
             // A row of a table. A single gap only sets off a label or a remark.
             r"[^ ]  +[^ ].*  +[^ \n]",
+            // A row whose first columns are empty. Wrapped, it would be a few letters wide.
+            r"^ {24}",
             // Lines and boxes.
             r"[─-╿]|[|+]-+[|+]|^\|.*\|",
             // The compiler's excerpt, and its carets.
