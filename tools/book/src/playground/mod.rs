@@ -7,7 +7,7 @@
 pub(crate) mod board;
 mod module;
 mod offline;
-mod still;
+pub(crate) mod still;
 pub(crate) mod story;
 
 use std::fs;

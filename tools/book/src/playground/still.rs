@@ -12,17 +12,29 @@ const WIDTH: usize = 360;
 /// Where the logs begin.
 const LEFT: usize = 100;
 const LINE: usize = 18;
+/// The room to allow for the width of a letter.
+const LETTER: usize = 7;
 const ROW: usize = 42;
 const WIDEST_CELL: usize = 46;
 
 /// A node, or the entry at `index` in its log, that a step is about.
 #[derive(Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
-pub(super) struct Mark {
+pub(crate) struct Mark {
     node: u64,
     index: Option<u64>,
     /// A word or two beside the node.
     note: Option<String>,
+}
+
+impl Mark {
+    pub(crate) fn entry(node: u64, index: u64) -> Self {
+        Mark {
+            node,
+            index: Some(index),
+            note: None,
+        }
+    }
 }
 
 /// Returns the picture after the last move of a game.
@@ -32,7 +44,7 @@ pub(super) fn picture(game: &Game, hides: &[Part]) -> Picture {
 }
 
 /// Returns an `<svg>` element on one line, with a description for screen readers.
-pub(super) fn draw(picture: &Picture, marks: &[Mark]) -> String {
+pub(crate) fn draw(picture: &Picture, marks: &[Mark]) -> String {
     let columns = picture.nodes.iter().map(|it| it.cells.len()).max();
     let mut still = Still {
         svg: String::new(),
@@ -49,7 +61,9 @@ pub(super) fn draw(picture: &Picture, marks: &[Mark]) -> String {
     }
     if let Some(indexes) = picture.indexes.as_ref().filter(|it| !it.is_empty()) {
         for (column, index) in indexes.iter().enumerate() {
-            still.text("faint", still.middle(column), 13, &index.to_string());
+            let follows_gap = column > 0 && indexes[column - 1] + 1 < *index;
+            let heading = format!("{}{index}", if follows_gap { "…" } else { "" });
+            still.text("faint", still.middle(column), 13, &heading);
         }
         still.line("faint start", 2, "index");
     }
@@ -143,16 +157,22 @@ impl Still {
             .chain(notes);
         let asides: Vec<String> = asides.flatten().collect();
         let mut told = [vec![name], state, asides.clone()].concat().join(", ");
-        for (column, cell) in node.cells.iter().enumerate() {
+        let is_marked = |cell: &Cell| marks.iter().any(|it| it.index == Some(cell.index));
+        let compacted = node.cells.partition_point(|it| it.state == "compacted");
+        if let Some(last) = node.cells[..compacted].last() {
+            told += ", has a ";
+            told += &self.snapshot(compacted, last, is_marked(last));
+        }
+        for (column, cell) in node.cells.iter().enumerate().skip(compacted) {
             if cell.state != "empty" {
-                let is_marked = marks.iter().any(|it| it.index == Some(cell.index));
                 told += if column == 0 { ", has " } else { ", " };
-                told += &self.entry(column, cell, is_marked);
+                told += &self.entry(column, cell, is_marked(cell));
             }
         }
         self.alt.push(told);
         let beside = LEFT + node.cells.len() * self.cell + 2;
-        let is_beside = asides.len() <= 2 && asides.iter().all(|it| beside + it.len() * 7 <= WIDTH);
+        let is_beside =
+            asides.len() <= 2 && asides.iter().all(|it| beside + it.len() * LETTER <= WIDTH);
         for (aside, line) in asides.iter().zip(0..).filter(|_| is_beside) {
             self.text("start", beside, 35 - 9 * asides.len() + 18 * line, aside);
         }
@@ -167,6 +187,22 @@ impl Still {
         let top = self.top + 1;
         let _ = write!(self.svg, "<path class=\"wall\" d=\"M0 {top}H{WIDTH}\"/>");
         self.top += 8;
+    }
+
+    /// Draws a snapshot as one box across the first `columns`, and returns it in words.
+    fn snapshot(&mut self, columns: usize, last: &Cell, is_marked: bool) -> String {
+        let ink = if is_marked { "accent strong" } else { "" };
+        let term = last.term.map(|term| format!(" (t{term})"));
+        let words = format!("snapshot up to {}{}", last.index, term.unwrap_or_default());
+        let width = columns * self.cell - 3;
+        let label = if words.len() * LETTER <= width {
+            &words
+        } else {
+            "snap"
+        };
+        self.rect(&format!("committed {ink}"), LEFT, width, ROW);
+        self.text(ink, LEFT + width / 2, 26, label);
+        words
     }
 
     /// Draws an entry, and returns it in words.

@@ -6,9 +6,9 @@
 //! [`table`] for measurements, [`sequence`] for traces, [`playground`] for live clusters, [`lab`]
 //! for labs, and [`teaching`] for the tables for teachers. [`step`] is for the blocks that the
 //! reader acts on, [`runner`] runs a story, and [`program`] shows the reader's whole crate.
-//! [`languages`] adds Python and Go to the course, and [`typed`] shortens its commands. To add a
-//! directive, add a module with a function that returns the replacement, and an arm in
-//! [`Page::expand_directive`].
+//! [`languages`] adds Python and Go to the course, and [`typed`] shortens its commands. [`day`]
+//! draws the pictures of "The whole algorithm". To add a directive, add a module with a function
+//! that returns the replacement, and an arm in [`Page::expand_directive`].
 
 mod anchor;
 mod curves;
@@ -37,6 +37,7 @@ use mdbook_driver::book::{Book, BookItem};
 use mdbook_driver::errors::Result;
 use mdbook_preprocessor::{Preprocessor, PreprocessorContext};
 
+use crate::day;
 use crate::finding::{Finding, Problem};
 use crate::page::{self, Directive, Fence};
 use crate::playground::Files;
@@ -187,6 +188,7 @@ impl Page<'_> {
             "title" => Ok(None),
             "include" => listing::read(argument, self.folder(), self.workspace).map(|_| None),
             "figure" => figure::expand(argument, self.workspace).map(Some),
+            "day" => day::expand(argument).map(Some),
             "program" => program::expand(argument, &self.workspace.root).map(Some),
             "problems" => problems::expand(argument, self.playground).map(Some),
             "run" => runner::expand(argument, self.playground).map(Some),
