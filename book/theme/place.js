@@ -2,8 +2,8 @@
 (() => {
     "use strict";
 
-    const pages = [...document.querySelectorAll(".chapter a[href]")];
-    const here = pages.find((link) => link.matches(".active"));
+    const pages = [...document.querySelectorAll(".toc ol > li > a")];
+    const here = pages.find((link) => link.matches("[aria-current]"));
     const resume = document.querySelector(".resume");
     // Other books may share this host.
     const LEFT_OFF = `left-off:${pages[0].pathname}`;
@@ -22,7 +22,8 @@
 
     function note() {
         if (!resume) {
-            const section = scrollY > 0 && document.querySelector(".current-header")?.hash;
+            // sidebar.js is loaded first, so it has already handled this event.
+            const section = scrollY > 0 && document.querySelector(".toc [aria-current=location]")?.hash;
             localStorage.setItem(LEFT_OFF, here.pathname + (section || ""));
         }
         if (document.querySelector("main").getBoundingClientRect().bottom <= innerHeight) {

@@ -25,34 +25,6 @@
 
     document.getElementById("print-button").addEventListener("click", () => print());
 
-    // The arrows that expand chapters in the table of contents also need keyboard support.
-    for (const arrow of document.querySelectorAll("#mdbook-sidebar .chapter-fold-toggle")) {
-        const entry = arrow.closest("li");
-        const tell = () => {
-            arrow.setAttribute("aria-expanded", String(entry.classList.contains("expanded")));
-        };
-        arrow.setAttribute("role", "button");
-        arrow.setAttribute("aria-label", `Pages in "${arrow.previousSibling.textContent.trim()}"`);
-        arrow.tabIndex = 0;
-        tell();
-        arrow.addEventListener("click", tell);
-        arrow.addEventListener("keydown", (event) => {
-            if (event.key === "Enter" || event.key === " ") {
-                event.preventDefault();
-                arrow.click();
-            }
-        });
-    }
-
-    // The table of contents has scrolled to this page's entry, so Chromium would start tabbing from
-    // there. Reset the starting point to the top of the page, unless the URL has a fragment.
-    if (location.hash === "" && document.activeElement === document.body) {
-        document.body.tabIndex = -1;
-        document.body.focus({ preventScroll: true });
-        document.body.blur();
-        document.body.removeAttribute("tabindex");
-    }
-
     // When the page scrolls up, mdBook moves its menu bar above the viewport on the first scroll
     // event and makes it sticky on the second. Following a link fires only one event, as does
     // stepping through a diagram with reduced motion. That would leave the bar in the middle of the

@@ -5,13 +5,14 @@ import assert from 'node:assert/strict';
 import { pathToFileURL } from 'node:url';
 import { accessibilityFaults } from './accessibility.mjs';
 import { settled } from './in-page.mjs';
+import * as sidebar from './sidebar.mjs';
 import { PATIENCE, close } from '../views.mjs';
 
 const PHONE = { width: 390, height: 664 };
 const LOG = 'The log, and how to repair it';
 
 const resume = (page) => page.getByRole('link', { name: 'Continue where you left off' });
-const marked = (page) => page.locator('.chapter a.read').allTextContents();
+const marked = (page) => page.locator('.toc a.read').allTextContents();
 
 async function visit(page, address) {
     await page.goto(address);
@@ -87,10 +88,10 @@ async function contentsAndPrinter(page, site) {
 
     await page.locator('#sidebar-button').click();
     await page.evaluate(settled);
-    const folded = await page.locator('.chapter a[href]').filter({ visible: false }).allTextContents();
-    const required = folded.filter((title) => /^(\d\d|Stage )/.test(title));
-    assert.deepEqual(required, [], `required pages are folded away: ${required}`);
-    await page.getByRole('button', { name: 'Pages in "The labs' }).click();
+    await page.locator('.toc summary').getByText('Write it').click();
+    assert.ok(await page.getByRole('link', { name: 'Stage 6' }).isVisible(), "the course's stages are folded away");
+    assert.ok(await page.getByRole('link', { name: 'Lab 01' }).isHidden(), 'the labs start unfolded');
+    await page.getByLabel('Pages in "The labs').click();
     assert.ok(await page.getByRole('link', { name: 'Lab 01' }).isVisible(), 'the labs do not unfold');
 }
 
@@ -109,6 +110,7 @@ function fillStorage() {
 const withBroken = (breakStorage) => async (page, site) => {
     await page.addInitScript(breakStorage);
     await contentsAndPrinter(page, site);
+    await page.locator('.toc').getByText('Understand it').click();
     await page.getByRole('link', { name: 'Terms and votes' }).first().click();
     await page.waitForURL(/elections/);
     await scrollToTheEnd(page);
@@ -126,6 +128,7 @@ export function jobs(folder, address, found) {
         ['contents and printer', contentsAndPrinter, address],
         ['blocked storage', withBroken(blockStorage), address],
         ['full storage', withBroken(fillStorage), address],
+        ...sidebar.CHECKS.map(([name, check, options]) => [name, check, address, options]),
     ].map(([name, check, site, options]) => async ({ browser }) => {
         const context = await browser.newContext({ viewport: PHONE, reducedMotion: 'reduce', ...options });
         context.setDefaultTimeout(PATIENCE);

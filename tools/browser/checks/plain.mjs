@@ -37,8 +37,7 @@ export async function check(browser, address, path, found) {
         }
         (await page.evaluate(partsOutside)).forEach(tell);
         await page.locator('#mdbook-sidebar-toggle').click();
-        const contents = page.frameLocator('.sidebar-iframe-outer');
-        await contents.locator('a').first().waitFor();
+        await page.locator('.toc a').first().waitFor();
     } catch (error) {
         tell(error.message.split('\n')[0]);
     } finally {

@@ -1,6 +1,6 @@
 //! Prepares mdBook's pages for publishing. Adds descriptions for search engines and previews,
-//! corrected roles for screen readers, each page's place in the book, tables and listings that fit
-//! a phone, a sitemap, and the book as an EPUB file.
+//! corrected roles for screen readers, each page's place in the book, the sidebar, tables and
+//! listings that fit a phone, a sitemap, and the book as an EPUB file.
 //!
 //! mdBook has no hook for most of this, so this module changes the pages after mdBook has written
 //! them. This avoids keeping a copy of mdBook's templates. `page::changes` lists the pieces of HTML
@@ -13,6 +13,7 @@ mod highlighter;
 mod listings;
 mod page;
 mod place;
+mod sidebar;
 mod sitemap;
 mod storage;
 mod tables;
@@ -32,6 +33,7 @@ use crate::workspace::BOOK_TOML;
 pub(crate) use address::Address;
 pub(crate) use listings::GUILLEMETS;
 use page::{Kind, PageContext};
+use sidebar::Sidebar;
 
 /// The image shown in link previews, relative to the site. `NAME.png` beside a page replaces it.
 const PREVIEW: &str = "social-preview.png";
@@ -100,7 +102,6 @@ pub(crate) fn finish(book: &Book<'_>) -> Result<Vec<Finding>> {
     let problems = amend_pages(book)?;
     findings.extend(problems.into_iter().map(|it| it.at(BOOK_TOML, None)));
     book.rewrite_script("highlight", highlighter::trimmed)?;
-    book.rewrite_script("toc", storage::guarded)?;
     book.rewrite_script("book", storage::guarded)?;
     sitemap::write(book)?;
     Ok(findings)
@@ -114,6 +115,7 @@ fn amend_pages(book: &Book<'_>) -> Result<Vec<Problem>> {
         site: book.folder,
         // `book.pages` would not do: for a draft, it has only the pages that were edited.
         contents: &summary::entries(&site::source_folder(book.root, book.config))?,
+        sidebar: &Sidebar::parse(&book.read(Path::new("toc.html"))?)?,
     };
     let mut problems = Vec::new();
     for (path, kind) in written_pages(book) {

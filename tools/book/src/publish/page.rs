@@ -7,6 +7,7 @@ use std::sync::LazyLock;
 
 use regex::{Captures, NoExpand, Regex};
 
+use super::sidebar::Sidebar;
 use super::{Address, PREVIEW, description, listings, place, tables, xml};
 use crate::finding::Problem;
 use crate::summary::Entry;
@@ -31,6 +32,7 @@ pub(super) struct PageContext<'a> {
     /// The folder of the rendered site.
     pub(super) site: &'a Path,
     pub(super) contents: &'a [Entry],
+    pub(super) sidebar: &'a Sidebar,
 }
 
 /// A download icon (an arrow pointing into a tray), the same size as mdBook's own icons.
@@ -55,6 +57,7 @@ pub(super) fn amend(
     }
     let mut problems = Vec::new();
     let mut changes = Vec::from(changes(path, context));
+    changes.extend(sidebar_changes(&context.sidebar.render(text, path)));
     if *kind != Kind::Print && page.contains("<div class=\"cover") {
         changes.extend(cover_changes());
     }
@@ -180,6 +183,25 @@ fn changes(path: &Path, context: &PageContext<'_>) -> [(&'static Regex, String);
         // This entry changes nothing: it only detects a page without a description. The actual
         // replacement comes from `head`.
         (&*DESCRIPTION, "$0".into()),
+    ]
+}
+
+/// Returns the replacements that put `sidebar` in the place of mdBook's table of contents.
+fn sidebar_changes(sidebar: &str) -> [(&'static Regex, String); 3] {
+    static PLACES: LazyLock<[Regex; 3]> = LazyLock::new(|| {
+        [
+            r"<!-- Start loading toc.js asap -->\s*<script [^>]*></script>",
+            r"(?s)<!-- populated by js -->.*?</noscript>",
+            r#"id="mdbook-sidebar-toggle-anchor""#,
+        ]
+        .map(pattern)
+    });
+    let [script, contents, checkbox] = &*PLACES;
+    [
+        (script, String::new()),
+        // A `$` in a title must not be taken for a group of the pattern.
+        (contents, sidebar.replace('$', "$$")),
+        (checkbox, "$0 aria-label=\"Table of contents\"".into()),
     ]
 }
 

@@ -1,7 +1,6 @@
-//! Lets mdBook's scripts work in a browser whose storage is blocked or full.
+//! Lets mdBook's script work in a browser whose storage is blocked or full.
 //!
-//! They guard only some of their calls. An exception in one of the others would leave the table of
-//! contents with arrows that do nothing.
+//! It guards only some of its calls, and an exception in one of the others would break a control.
 
 use super::page::pattern;
 

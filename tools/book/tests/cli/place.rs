@@ -69,3 +69,32 @@ fn only_the_front_page_has_a_link_to_continue() {
         assert_eq!(html.contains("class=\"resume\""), has_link, "{name}");
     }
 }
+
+#[test]
+fn each_page_has_a_sidebar_that_is_open_at_its_own_entry() {
+    let book = Book::new();
+    let config = book.read("book.toml") + "[output.html]\nno-section-label = true\n";
+    book.write("book.toml", &config);
+    book.write(
+        "book/src/SUMMARY.md",
+        "[Page](page.md)\n\n# One\n\n- [01 · $1 & more](deep/a.md)\n\n\
+         # Two\n\n- [B](other.md)\n  - [C](c.md)\n- [D](d.md)\n",
+    );
+    for name in ["page", "deep/a", "other", "c", "d"] {
+        book.write(&format!("book/src/{name}.md"), "# Title\n\n## A `Vec<T>`\n");
+    }
+    book.run(&["build"]).assert_success();
+    for (name, open_folds, piece) in [
+        ("index", 0, "<a href=\"page.html\" aria-current=\"page\">"),
+        ("deep/a", 1, "\"../deep/a.html\" aria-current=\"page\">"),
+        ("c", 2, "<a href=\"#a-vect\">A Vec&lt;T&gt;</a>"),
+        ("d", 1, " open><summary>Two</summary>"),
+        ("print", 0, "<b>01<i hidden> ·</i></b> $1 &amp; more</a>"),
+        ("404", 0, "<a href=\"deep/a.html\">"),
+    ] {
+        let html = book.read(&format!("target/book/{name}.html"));
+        assert!(html.contains(piece), "{piece} is missing in\n{html}");
+        assert_eq!(html.matches(" open>").count(), open_folds, "{name}");
+        assert!(!html.contains("toc-"), "{name} loads mdBook's sidebar");
+    }
+}
