@@ -1,8 +1,8 @@
 //! Understands the verbs and their assertions, and gives a hint for anything else.
 
-use crate::tokens::{self, SyntaxError};
+use crate::tokens::{self, SyntaxError, Token};
 use crate::verbs::{self, Arguments, PLACEHOLDERS, VERBS, Verb};
-use crate::{MAX_NODES, MAX_STATEMENTS};
+use crate::{MAX_NODES, MAX_STATEMENTS, punctuation};
 
 const BEGINNING: &str = "A story begins with `let mut cluster = Cluster::of_three()?;`.";
 const COMPARISON: &str =
@@ -45,20 +45,15 @@ pub(crate) fn parse(text: &str, verbs: &[&str]) -> Result<Vec<Statement>, Syntax
         has_cluster: false,
     };
     let mut statements = Vec::new();
-    for tokens in tokens::split(text)?.split_inclusive(|it| it.text == ";") {
+    for tokens in tokens::split(text)?.chunk_by(|a, b| !is_boundary(a.text, b.text)) {
         let lines = (tokens[0].line, tokens[tokens.len() - 1].line);
-        let words: Vec<&str> = tokens.iter().map(|it| it.text).collect();
-        let action = match words.strip_suffix(&[";"]) {
-            _ if statements.len() == MAX_STATEMENTS => Err(format!(
-                "In the page, a story can have at most {MAX_STATEMENTS} statements."
-            )),
-            Some(words) => parser.action(words),
-            None => parser.action(&words).and(Err("End it with `;`.".into())),
-        };
-        let action = action.map_err(|hint| SyntaxError {
-            line: lines.0,
-            hint,
-        })?;
+        if statements.len() == MAX_STATEMENTS {
+            return Err(SyntaxError {
+                line: lines.0,
+                hint: format!("In the page, a story can have at most {MAX_STATEMENTS} statements."),
+            });
+        }
+        let action = parser.statement(tokens)?;
         statements.push(Statement { lines, action });
     }
     if !parser.has_cluster {
@@ -68,6 +63,13 @@ pub(crate) fn parse(text: &str, verbs: &[&str]) -> Result<Vec<Statement>, Syntax
     Ok(statements)
 }
 
+/// Whether a statement ends between these tokens, even if its `;` is missing.
+fn is_boundary(before: &str, after: &str) -> bool {
+    let begins = matches!(after, "cluster" | "let") || after.starts_with("assert");
+    before == ";" || (before.ends_with(['?', ')', '"']) && begins)
+}
+
+#[derive(Clone)]
 struct Parser<'a> {
     verbs: &'a [&'a str],
     /// The value of the only variable besides `cluster`.
@@ -76,6 +78,24 @@ struct Parser<'a> {
 }
 
 impl Parser<'_> {
+    fn statement(&mut self, tokens: &[Token]) -> Result<Action, SyntaxError> {
+        let last = &tokens[tokens.len() - 1];
+        let is_ended = last.text == ";";
+        let body = &tokens[..tokens.len() - usize::from(is_ended)];
+        match self.action(&tokens::words(body)) {
+            Ok(action) if is_ended => Ok(action),
+            Ok(_) => Err(SyntaxError {
+                line: last.line,
+                hint: "This statement lacks its semicolon. End it with `;`.".into(),
+            }),
+            Err(hint) => {
+                let is_valid = |words: &[&str]| self.clone().action(words).is_ok();
+                let line = tokens[0].line;
+                Err(punctuation::diagnose(body, &is_valid).unwrap_or(SyntaxError { line, hint }))
+            }
+        }
+    }
+
     fn action(&mut self, words: &[&str]) -> Result<Action, String> {
         match words {
             [
@@ -113,7 +133,13 @@ impl Parser<'_> {
             ["for" | "while" | "loop", ..] => {
                 Err("The page has no loops. Repeat the lines.".into())
             }
-            ["#" | "fn" | "Ok" | "}", ..] => {
+            ["#" | "fn" | "mod" | "use", ..] => {
+                Err("Paste one test at a time, without the rest of its file.".into())
+            }
+            ["+" | "-" | "*" | ">" | "`", ..] => {
+                Err("This line begins with a sign from a diff or from Markdown. Delete it.".into())
+            }
+            ["Ok" | "}", ..] => {
                 Err("Leave this out: the function around your story is already there.".into())
             }
             ["if" | "match", ..] | [_, "!", ..] => Err(UNKNOWN.into()),
@@ -161,9 +187,6 @@ impl Parser<'_> {
         self.has_cluster |= pattern.starts_with("let");
         if !self.has_cluster {
             return Err(BEGINNING.into());
-        }
-        if arguments(pattern, &[words, &["?"]].concat()).is_some() {
-            return Err(format!("`{name}` can fail, so put a `?` after its `)`."));
         }
         let Some(arguments) = arguments(pattern, words) else {
             let example = context.replace("{}", pattern);

@@ -33,6 +33,10 @@ pub(crate) fn split(mut rest: &str) -> Result<Vec<Token<'_>>, SyntaxError> {
     Ok(tokens)
 }
 
+pub(crate) fn words<'a>(tokens: &[Token<'a>]) -> Vec<&'a str> {
+    tokens.iter().map(|it| it.text).collect()
+}
+
 /// Returns the length in bytes of the token or comment with which `text` begins.
 fn length(first: char, text: &str) -> Result<usize, String> {
     let is_word = |it: char| it.is_ascii_alphanumeric() || it == '_';
@@ -48,7 +52,9 @@ fn length(first: char, text: &str) -> Result<usize, String> {
             Some(end) if text[1 + end..].starts_with('"') => end + 2,
             _ => return Err("A string must end with `\"` on its line, and have no `\\`.".into()),
         },
-        '“' | '”' | '„' | '\'' => return Err("Use straight double quotes: `\"`.".into()),
+        '\'' | '‘'..='‟' | '«' | '»' | '‹' | '›' | '「'..='』' => {
+            return Err("A string needs a straight double quote at each end: `\"`.".into());
+        }
         _ if is_word(first) => text.find(|it| !is_word(it)).unwrap_or(text.len()),
         _ if first.is_ascii_graphic() || first.is_ascii_whitespace() => 1,
         _ => return Err(unexpected(first)),
@@ -61,7 +67,8 @@ fn length(first: char, text: &str) -> Result<usize, String> {
 
 fn unexpected(character: char) -> String {
     let code = u32::from(character);
-    format!("The character U+{code:04X} does not belong here. Type this line again.")
+    let shown = character.escape_debug();
+    format!("The character `{shown}` (U+{code:04X}) does not belong here. Type this line again.")
 }
 
 /// Block comments nest.
