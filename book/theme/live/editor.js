@@ -1,18 +1,36 @@
-// The text of a story: a plain text field, on top of a copy that gives it line numbers and its height.
+// The text of a story: a transparent text field, on top of a copy that gives it colours, line numbers and its height.
 
 import { html, reveal } from "./dom.js";
+import { MAX_LENGTH, lookalikeWarning, tidy } from "./tidy.js";
 
 const MAX_UNDO = 50;
 
 /** Well above what the engine accepts, and few enough to lay out at every keystroke. */
 const MAX_NUMBERED_LINES = 1000;
 
-/** A whole test, as pasted from a listing. */
-const TEST = /^\s*(?:#\[test\]\s*)?fn \w+\(\) -> Result<\(\)> \{\n(.*)\n *Ok\(\(\)\)\s*\}\s*$/s;
+/**
+ * Returns an element with the colours of the book's listings for each line.
+ * @param {string[]} lines
+ */
+function coloured(lines) {
+    // A block comment continues on the next line.
+    let state;
+    return lines.map((line) => {
+        const { value, top } = window.hljs.highlight("rust", line, true, state);
+        state = top;
+        // highlight.js has escaped the text.
+        return Object.assign(html("span"), { innerHTML: value });
+    });
+}
+
+/** The text is inert, or the browser's search would find each word twice. */
+const numberedRow = (content) => html("div", {}, html("code", { inert: "" }, content, "\n"));
 
 export class Editor {
     #field = html("textarea", { "aria-label": "The story", spellcheck: false, autocapitalize: "off", autocorrect: "off", autocomplete: "off" });
     #copy = html("div", { class: "numbers", "aria-hidden": true });
+    #warning = html("p", { class: "lookalike", role: "alert" });
+    #onType;
     #earlier = [];
     /** The text before the current keystroke. A stretch of typing is undone as a whole. */
     #shown;
@@ -25,6 +43,7 @@ export class Editor {
     /** `onType` is called when the reader types, and `onMove` when they pick a line. */
     constructor(name, onType, onMove) {
         this.name = name;
+        this.#onType = onType;
         const layers = html("div", "layers", this.#copy, this.#field);
         this.element = html("div", "editor", html("p", {}, `fn ${name}() -> Result<()> {`), layers, html("p", {}, "Ok(()) }"));
         const move = (line) => {
@@ -32,15 +51,20 @@ export class Editor {
             this.point(line);
         };
         const caret = () => this.text.slice(0, this.#field.selectionStart).split("\n").length;
-        this.#field.oninput = () => {
+        this.#field.oninput = ({ inputType, data, isComposing }) => {
             if (!this.#isTyping) {
                 this.#saveForUndo();
             }
-            this.text = this.text.match(TEST)?.[1].replace(/^ {4}/gm, "") ?? this.text;
+            // A phone's keyboard may insert its clipboard as if it were typed.
+            const isPaste = /^insertFrom(Paste|Drop)/.test(inputType) || /.\n/.test(data);
+            // Typing is tidied only before a run, because a keyboard loses track of text that changes under it.
+            this.#rewrite(isPaste && !isComposing ? tidy(this.text) : this.text);
             this.#isTyping = true;
             this.point(caret());
             onType();
         };
+        this.#field.addEventListener("compositionstart", () => layers.classList.add("composing"));
+        this.#field.addEventListener("compositionend", () => layers.classList.remove("composing"));
         this.#field.onclick = () => move(caret());
         this.#field.onkeyup = ({ key }) => /^(Arrow|Page|Home|End)/.test(key) && move(caret());
         // A press on a number picks its line without opening a phone's keyboard.
@@ -58,13 +82,43 @@ export class Editor {
         }
         [this.#shown, this.#isTyping] = [this.text, false];
         const lines = this.text.split("\n", MAX_NUMBERED_LINES);
-        this.#copy.replaceChildren(...lines.map((line) => html("div", { "data-text": `${line}\n` })));
+        const isPlain = !window.hljs || this.text.length > MAX_LENGTH || lines.length === MAX_NUMBERED_LINES;
+        this.element.classList.toggle("plain", isPlain);
+        this.#copy.replaceChildren(...(isPlain ? lines : coloured(lines)).map(numberedRow));
+        this.#warning.remove();
         this.#highlight(lines.length);
+    }
+
+    /** Sets the text, and keeps the caret behind what was typed or pasted last. */
+    #rewrite(text) {
+        const caret = Math.max(0, this.#field.selectionEnd + text.length - this.text.length);
+        const isChanged = text !== this.text;
+        this.text = text;
+        if (isChanged && document.activeElement === this.#field) {
+            this.#field.setSelectionRange(caret, caret);
+        }
+    }
+
+    /** Repairs what a keyboard or a paste has done to the text. Call it before a run, so that what runs is what is shown. */
+    tidy() {
+        const [text, line, wasTyped] = [tidy(this.text), this.line, this.#isTyping];
+        if (text !== this.text) {
+            this.#rewrite(text);
+            this.#highlight(line);
+            // A story from a link must not be saved as the reader's own.
+            if (wasTyped) {
+                this.#onType();
+            }
+        }
+        this.#warning.textContent = lookalikeWarning(text);
+        if (this.#warning.textContent) {
+            this.element.after(this.#warning);
+        }
     }
 
     /** The story as a test, under a name that `stories.rs` does not have yet. */
     get test() {
-        const body = this.text.trimEnd().replace(/^(?=.)/gm, "    ");
+        const body = tidy(this.text).trimEnd().replace(/^(?=.)/gm, "    ");
         return `#[test]\nfn ${this.name}_changed() -> Result<()> {\n${body}\n    Ok(())\n}\n`;
     }
 

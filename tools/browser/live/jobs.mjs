@@ -11,6 +11,7 @@ import { close, nameOf, open } from '../views.mjs';
 import * as boards from './boards.mjs';
 import { installClock } from './clock.mjs';
 import * as comparison from './comparison.mjs';
+import * as editor from './editor.mjs';
 import * as frontPage from './front-page.mjs';
 import * as layout from './layout.mjs';
 import * as links from './links.mjs';
@@ -23,7 +24,7 @@ import * as puzzles from './puzzles.mjs';
 import * as runner from './runner.mjs';
 import * as stories from './stories.mjs';
 
-const MODULES = [puzzles, stories, runner, problems, boards, links, messages, frontPage, motion, playground, loading, comparison, layout];
+const MODULES = [puzzles, stories, runner, editor, problems, boards, links, messages, frontPage, motion, playground, loading, comparison, layout];
 
 /** Runs in the page. New clusters then get the same seeds in every run. */
 function seedRandom() {
