@@ -4,6 +4,7 @@
 import assert from 'node:assert/strict';
 import { accessibilityFaults, colourFaults } from './accessibility.mjs';
 import { focused, placeOf, settled } from './in-page.mjs';
+import { PATIENCE } from '../views.mjs';
 
 const LAPTOP = { viewport: { width: 1280, height: 720 } };
 const LARGER_LAPTOP = { viewport: { width: 1366, height: 768 } };
@@ -19,13 +20,21 @@ const ENTRY = '.toc [aria-current=page]';
 
 const openParts = (page) => page.locator('.toc > [open] > summary').allTextContents();
 
+/** Polls from outside the page, whose timers do not run without JavaScript. */
+async function waitUntilOpen(page) {
+    const deadline = Date.now() + PATIENCE;
+    const isOpen = (toc) => toc.getBoundingClientRect().left === 0 && document.fonts.status === 'loaded';
+    while (!await page.locator('.toc').evaluate(isOpen)) {
+        assert.ok(Date.now() < deadline, 'the sidebar does not open');
+    }
+}
+
 async function openSidebar(page, address) {
     await page.goto(address);
     if (!await page.locator('#mdbook-sidebar-toggle-anchor').isChecked()) {
         await page.locator('#sidebar-button, #mdbook-sidebar-toggle').first().click();
     }
-    // Waits for the sidebar to stand still. `settled` needs JavaScript.
-    await page.locator('.toc').hover();
+    await waitUntilOpen(page);
 }
 
 async function assertInSight(locator) {
@@ -95,7 +104,7 @@ async function byKeyboard(page, site) {
     await press(['Tab'], 'Skip to the text');
     if (await page.locator('html.js').count() === 0) {
         await press(['Tab', 'Space'], 'Table of contents');
-        await page.locator('.toc').hover();
+        await waitUntilOpen(page);
     }
     await press(['Tab', 'Tab'], 'Understand it');
     await press(['Enter', 'Tab'], 'Why a copy is not enough');
