@@ -244,7 +244,7 @@ fn figures_and_images_are_in_the_epub() {
     assert!(page.contains("<svg role=\"img\" viewBox=\""), "{page}");
     // Variables are replaced by their values in the light theme.
     assert!(
-        page.contains("fill:none") && !page.contains("var(--"),
+        page.contains("fill=\"none\"") && !page.contains("var(--"),
         "{page}"
     );
     assert!(file(&book, "OEBPS/ring.svg").contains("<svg"));
@@ -259,6 +259,88 @@ fn figures_and_images_are_in_the_epub() {
         package.contains("href=\"ring.svg\" media-type=\"image/svg+xml\""),
         "{package}"
     );
+}
+
+/// A book with the real theme's rules for figures, and this figure on its page.
+fn book_with_figure(class: &str, height: u32, content: &str) -> Book {
+    let book = Book::with_page(&format!(
+        "# Page\n\n<figure class=\"{class}\">\n\
+         <svg aria-label=\"A &amp; B\" viewBox=\"0 0 360 {height}\">{content}</svg>\n</figure>\n"
+    ));
+    let rules = include_str!("../../../../book/theme/figure.css");
+    let ink = ":root { --drawing-ink: #123; }";
+    book.write("figure.css", &format!("{ink}\n{rules}"));
+    book.write("diagram.css", diagram::STYLE);
+    let config = book.read("book.toml");
+    let files = "additional-css = [\"figure.css\", \"diagram.css\"]";
+    book.write("book.toml", &format!("{config}\n[output.html]\n{files}\n"));
+    book
+}
+
+#[test]
+fn a_figure_in_the_epub_needs_no_stylesheet() {
+    let content = "<desc>Two nodes</desc><rect width=\"9\" height=\"9\"/>\
+                   <path class=\"dashed\" d=\"M0 5H14\"/>\
+                   <text x=\"90\" y=\"20\">a <tspan class=\"strong\">leader</tspan></text>";
+    let book = book_with_figure("drawing", 50, content);
+    book.run(&["build"]).assert_success();
+    let page = file(&book, "OEBPS/page.xhtml");
+    for expected in [
+        "aria-label=\"A &amp; B\"><desc>Two nodes</desc>",
+        "fill=\"#112233\" fill-opacity=\"0.06\"",
+        "M8.0 5.0L12.0 5.0",
+        "x=\"63\" y=\"20\" text-anchor=\"start\"",
+        "font-weight=\"600\"",
+    ] {
+        assert!(page.contains(expected), "{expected} is missing in\n{page}");
+    }
+    assert!(!page.contains("#000000"), "{page}");
+}
+
+#[test]
+fn a_long_diagram_is_cut_between_events_and_each_part_names_the_lanes() {
+    let baselines = [100, 300, 500];
+    let events = baselines.map(|y| {
+        let bottom = y + 100;
+        format!("<g data-bottom=\"{bottom}\"><text y=\"{y}\">event {y}</text></g>")
+    });
+    let name = "<text class=\"name\" y=\"16\">n1</text>";
+    let book = book_with_figure("sequence", 600, &format!("{name}{}", events.concat()));
+    book.run(&["build"]).assert_success();
+    let page = file(&book, "OEBPS/page.xhtml");
+    let parts: Vec<_> = page.split("<svg").skip(1).collect();
+    assert_eq!(parts.len(), baselines.len(), "{page}");
+    for (part, y) in parts.iter().zip(baselines) {
+        assert!(part.contains(">n1<"), "{part}");
+        assert!(part.contains(&format!(">event {y}<")), "{part}");
+        assert_eq!(part.matches(">event").count(), 1, "{part}");
+    }
+}
+
+#[test]
+fn a_figure_that_cannot_be_redrawn_fails_the_build() {
+    let book = book_with_figure("drawing", 50, "<marker></marker>");
+    book.run(&["build"]).finds(
+        "book/src/page.md",
+        "a figure cannot be converted for the EPUB: <marker> is not supported\n",
+    );
+}
+
+#[test]
+fn the_cover_is_the_first_page_and_is_declared_for_epub_2_and_3() {
+    let book = Book::new();
+    book.write("book/cover/cover.png", "a picture");
+    book.run(&["build"]).assert_success();
+    assert_eq!(file(&book, "OEBPS/cover.png"), "a picture");
+    let package = file(&book, "OEBPS/package.opf");
+    for expected in [
+        "<meta name=\"cover\" content=\"item0\"/>",
+        "\"item0\" href=\"cover.png\" media-type=\"image/png\" properties=\"cover-image\"",
+        "\"item1\" href=\"cover.xhtml\"",
+        "<spine>\n<itemref idref=\"item1\"/>\n<itemref idref=\"nav\"/>",
+    ] {
+        assert!(package.contains(expected), "{expected}\n{package}");
+    }
 }
 
 #[test]

@@ -7,8 +7,10 @@
 //! - `mimetype`, first and uncompressed, as the format requires,
 //! - `META-INF/container.xml`, which points to `package.opf`,
 //! - `OEBPS/package.opf` and `OEBPS/nav.xhtml`: the list of files and the table of contents,
-//! - `OEBPS/style.css`, and a file for each page and each image.
+//! - `OEBPS/style.css`, the cover, and a file for each page and each image.
 
+mod cover;
+mod figure;
 mod package;
 mod style;
 mod svg;
@@ -21,6 +23,7 @@ use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
 use anyhow::{Context, Result};
+use simplecss::StyleSheet;
 use zip::write::SimpleFileOptions;
 use zip::{CompressionMethod, ZipWriter};
 
@@ -39,10 +42,11 @@ const CONTAINER: &str = "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n\
 /// Writes the EPUB into the site's folder. Returns the problems of pages that cannot be converted.
 pub(super) fn write(book: &Book<'_>) -> Result<Vec<Finding>> {
     let mut findings = Vec::new();
-    let mut items = Vec::new();
+    let mut items = cover::items(book)?;
     let mut images = BTreeSet::new();
     let names = page_names(book);
     let style = Style::read(book)?;
+    let figure_rules = StyleSheet::parse(style.for_figures());
     for page in book.pages {
         let html = book.read(&page.html)?;
         let main = description::main_of(&html).unwrap_or_default();
@@ -65,7 +69,16 @@ pub(super) fn write(book: &Book<'_>) -> Result<Vec<Finding>> {
                         Err(problem) => found(problem),
                     }
                 }
-                let text = xhtml::document(book, page, &body.text);
+                let mut text = xhtml::document(book, page, &body.text);
+                if body.has_svg {
+                    match figure::redraw_all(&text, &figure_rules) {
+                        Ok(redrawn) => text = redrawn,
+                        Err(what) => found(Problem::new(
+                            format!("a figure cannot be converted for the EPUB: {what}"),
+                            "draw it with basic shapes, paths and text in plain colours",
+                        )),
+                    }
+                }
                 items.push(Item::page(&names[&page.html], body.has_svg, text));
                 images.extend(body.images);
             }
@@ -75,7 +88,7 @@ pub(super) fn write(book: &Book<'_>) -> Result<Vec<Finding>> {
             )),
         }
     }
-    items.push(Item::style(style.sheet()));
+    items.push(Item::style(style::sheet()));
     let archive = archive(book, &items).context("cannot make the EPUB")?;
     book.write(Path::new(&book.epub_name()), archive)?;
     Ok(findings)

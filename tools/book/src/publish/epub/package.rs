@@ -4,11 +4,14 @@ use std::fmt::Write;
 use std::path::Path;
 use std::time::SystemTime;
 
+use super::cover;
 use crate::finding::Problem;
 use crate::publish::{Book, xml};
 use crate::site::RenderedPage;
 
 pub(super) const STYLE: &str = "style.css";
+
+const COVER_IMAGE: &str = " properties=\"cover-image\"";
 
 /// The image formats that every EPUB 3.3 reader must support.
 const IMAGES: &[(&str, &str)] = &[
@@ -48,6 +51,16 @@ impl Item {
             properties: "",
             is_page: false,
             content: content.into_bytes(),
+        }
+    }
+
+    pub(super) fn cover(name: &str, png: Vec<u8>) -> Self {
+        Self {
+            name: name.to_string(),
+            media_type: "image/png",
+            properties: COVER_IMAGE,
+            is_page: false,
+            content: png,
         }
     }
 
@@ -102,6 +115,10 @@ pub(super) fn package(book: &Book<'_>, items: &[Item], modified: SystemTime) -> 
     for author in &book.config.book.authors {
         let _ = writeln!(text, "<dc:creator>{}</dc:creator>", xml::escape(author));
     }
+    // Readers of EPUB 2 look for the cover here.
+    if let Some(index) = items.iter().position(|it| it.properties == COVER_IMAGE) {
+        let _ = writeln!(text, "<meta name=\"cover\" content=\"item{index}\"/>");
+    }
     text.push_str(
         "</metadata>\n<manifest>\n\
          <item id=\"nav\" href=\"nav.xhtml\" media-type=\"application/xhtml+xml\" \
@@ -119,9 +136,13 @@ pub(super) fn package(book: &Book<'_>, items: &[Item], modified: SystemTime) -> 
             "<item id=\"item{index}\" href=\"{name}\" media-type=\"{media_type}\"{properties}/>"
         );
     }
-    text.push_str("</manifest>\n<spine>\n<itemref idref=\"nav\"/>\n");
-    for (index, _) in items.iter().enumerate().filter(|(_, item)| item.is_page) {
-        let _ = writeln!(text, "<itemref idref=\"item{index}\"/>");
+    text.push_str("</manifest>\n<spine>\n");
+    let pages = items.iter().enumerate().filter(|(_, item)| item.is_page);
+    let mut spine: Vec<_> = pages.map(|(index, _)| format!("item{index}")).collect();
+    let has_cover = items.iter().any(|item| item.name == cover::PAGE);
+    spine.insert(usize::from(has_cover), "nav".to_string());
+    for id in spine {
+        let _ = writeln!(text, "<itemref idref=\"{id}\"/>");
     }
     text.push_str("</spine>\n</package>\n");
     text

@@ -1,9 +1,9 @@
-//! The EPUB's stylesheet: a few EPUB-specific styles, followed by the book's own.
-//!
-//! The book's styles use mdBook's theme variables. Many EPUB readers do not support variables,
-//! so each one is replaced by its value in the light theme.
+//! The styles of the EPUB. Its pages have a stylesheet of their own, because the site's is made
+//! for browsers. Its figures follow the site's rules, with each variable replaced by its value in
+//! the light theme.
 
 use std::collections::BTreeMap;
+use std::fmt::Write;
 use std::fs;
 use std::sync::LazyLock;
 
@@ -15,6 +15,16 @@ use crate::playground;
 use crate::publish::Book;
 
 const BASE: &str = include_str!("base.css");
+const FIGURE_OVERRIDES: &str = include_str!("figure/overrides.css");
+
+/// The theme's files with rules for the inside of figures.
+const FIGURE_FILES: &[&str] = &["diagram.css", "figure.css"];
+
+/// A line of code with more indentation continues at the margin, where there is room.
+const MAX_INDENT: u8 = 25;
+
+/// The width of a monospaced character, in `em`. Few e-readers know the unit `ch`.
+const COLUMN: f64 = 0.6;
 
 /// The CSS classes of mdBook's other themes. Rules for these classes do not apply to the light
 /// theme.
@@ -24,41 +34,52 @@ const OTHER_THEMES: &[&str] = &[".ayu", ".coal", ".navy", ".rust"];
 /// variables refer to each other.
 const MAX_DEPTH: usize = 8;
 
-/// The book's styles and the values of their variables.
+/// Returns the pages' stylesheet.
+pub(super) fn sheet() -> String {
+    let mut sheet = BASE.to_string();
+    for indent in 0..=MAX_INDENT {
+        let hang = f64::from(indent + 2) * COLUMN;
+        // Writing to a String cannot fail.
+        let _ = writeln!(
+            sheet,
+            "span[style=\"--indent:{indent}\"] \
+             {{ padding-left: {hang:.1}em; text-indent: -{hang:.1}em; }}"
+        );
+    }
+    sheet
+}
+
+/// The site's rules for figures, and the values of its variables.
 #[derive(Debug, Default)]
 pub(super) struct Style {
-    css: String,
+    figures: String,
     values: BTreeMap<String, String>,
 }
 
 impl Style {
     pub(super) fn read(book: &Book<'_>) -> Result<Self> {
         let html = book.config.html_config().unwrap_or_default();
-        let mut css = String::new();
-        // An EPUB has no live clusters, and its reader has navigation of its own.
-        for file in html
-            .additional_css
-            .iter()
-            .filter(|file| !file.starts_with(playground::THEME) && !file.ends_with("place.css"))
-        {
-            let text = fs::read_to_string(book.root.join(file))
-                .with_context(|| format!("cannot read {}", file.display()))?;
-            css.push_str(&in_light(&text));
-        }
         let mut style = Self::default();
         style.add_variables(&in_light(&variables_of_mdbook(book)?));
-        style.add_variables(&css);
-        style.css = css;
+        let mut figures = String::new();
+        // An EPUB has no live clusters.
+        let files = html.additional_css.iter();
+        for file in files.filter(|file| !file.starts_with(playground::THEME)) {
+            let text = fs::read_to_string(book.root.join(file))
+                .with_context(|| format!("cannot read {}", file.display()))?;
+            let css = in_light(&text);
+            style.add_variables(&css);
+            if FIGURE_FILES.iter().any(|name| file.ends_with(name)) {
+                figures.push_str(&css);
+            }
+        }
+        style.add_variables(FIGURE_OVERRIDES);
+        style.figures = style.resolve(&(figures + FIGURE_OVERRIDES));
         Ok(style)
     }
 
-    pub(super) fn sheet(&self) -> String {
-        // Some EPUB readers reject the whole stylesheet if it contains `:has` or `:is`. Version 4
-        // of epubcheck also rejects them.
-        static MODERN: LazyLock<Regex> =
-            LazyLock::new(|| pattern(r"[^{}]*:(?:has|is)\([^{}]*\{[^{}]*\}"));
-        let known = MODERN.replace_all(&self.css, "");
-        format!("{BASE}\n{}", self.resolve(&known))
+    pub(super) fn for_figures(&self) -> &str {
+        &self.figures
     }
 
     /// Replaces each variable with its value or its fallback. A variable that has neither is left

@@ -91,6 +91,7 @@ struct Open {
     end: String,
     /// Whether the element is left out with everything in it.
     is_dropped: bool,
+    is_note_title: bool,
 }
 
 #[derive(Default)]
@@ -153,6 +154,8 @@ impl State {
             || has(tag, "hidden")
             // Without its switch, the course is in Rust.
             || attribute(tag, "data-language").is_some_and(|it| !it.contains("rust"))
+            // The icon of a note stands beside a word that says the same.
+            || (tag_name == "svg" && self.open.last().is_some_and(|it| it.is_note_title))
             // mdBook adds an enlarged copy of each image, which is shown on a click.
             || class == Some("img-wrapper");
         // Omit the tags of these elements, but keep their content. An `<a class="header">` is the
@@ -175,6 +178,7 @@ impl State {
                 name: tag_name.to_string(),
                 end,
                 is_dropped,
+                is_note_title: class == Some("blockquote-tag-title"),
             });
         }
     }
