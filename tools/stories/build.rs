@@ -45,9 +45,14 @@ fn program(story: &Story) -> Result<String, Box<dyn Error>> {
     // These files are linted in their chapters, where they are public.
     let mut code = "#![allow(dead_code, unreachable_pub, clippy::unnecessary_wraps)]\n".to_owned();
     for name in CLUSTER.into_iter().chain(OTHERS) {
-        let module = if name == "node" { "real_node" } else { name };
         let text = file(name).map_or("", String::as_str);
-        writeln!(code, "mod {module} {{\n{text}}}")?;
+        let (module, addition) = match name {
+            "node" if text.contains("pub fn next_write(") => ("real_node", "expose_writes!();"),
+            "node" => ("real_node", ""),
+            "peers" => ("real_peers", ""),
+            _ => (name, ""),
+        };
+        writeln!(code, "mod {module} {{\n{text}{addition}}}")?;
     }
     code += "adapt! { cluster, arguments;\n";
     for verbs::Verb { name, pattern, .. } in verbs::VERBS {

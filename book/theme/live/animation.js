@@ -23,10 +23,10 @@ function tween(duration, signal, draw = () => {}, start = performance.now()) {
 
 export const pause = (signal) => tween(REST, signal);
 
-/** Returns the row and the column of each entry that a frame deletes or replaces. */
+/** Returns the row and the column of each entry that a frame deletes or replaces. A snapshot deletes nothing. */
 const deleted = (before, frame) => before.picture.nodes.flatMap(({ cells }, row) => cells.flatMap(({ text, term }, column) => {
     const next = frame.picture.nodes[row].cells[column];
-    return text && (text !== next?.text || term !== next.term) ? [[row, column]] : [];
+    return text && next?.text !== "snap" && (text !== next?.text || term !== next.term) ? [[row, column]] : [];
 }));
 
 /**

@@ -83,7 +83,7 @@ export function keepingFocus(element, update) {
 export function reveal(row, box) {
     const [inner, outer] = [row, box].map((it) => it.getBoundingClientRect());
     // Leave a glimpse of the neighbours, which shows that there is more.
-    const margin = 32;
+    const margin = Math.max(0, Math.min(32, (outer.height - inner.height) / 2));
     box.scrollTop += Math.min(inner.top - outer.top - margin, Math.max(0, inner.bottom - outer.bottom + margin));
 }
 

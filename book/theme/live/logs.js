@@ -2,7 +2,12 @@
 
 import { classes, html, render, tint } from "./dom.js";
 
-const TITLES = { writing: "not yet on disk", stored: "not known to be committed", compacted: "in the snapshot" };
+const TITLES = {
+    writing: "not yet on disk",
+    stored: "not known to be committed",
+    compacted: "in the snapshot",
+    bootstrap: "the entries from bootstrap",
+};
 
 /** Returns the leader with the highest term, if there is one. */
 export const leaderOf = (nodes) => nodes.filter((it) => it.role === "leader").sort((a, b) => b.term - a.term)[0];

@@ -1,11 +1,12 @@
 // Lets the reader change a chapter's story, and runs it. `tools/stories` is its engine.
 
-import { Conversation } from "./conversation.js";
-import { button, html, keepingFocus, loadStyle } from "./dom.js";
+import { button, html, keepingFocus, loadStyle, reducedMotion } from "./dom.js";
 import { Editor } from "./editor.js";
 import { loadEngine } from "./engine.js";
 import { addressOf, copyButton, decodeStory, encodeStory, remember } from "./links.js";
 import { Palette } from "./palette.js";
+import { Playback } from "./playback.js";
+import { Verdict } from "./verdict.js";
 
 /** Turns the parts between backticks into code. */
 const withCode = (text) => text.split("`").map((part, at) => (at % 2 ? html("code", {}, part) : part));
@@ -15,22 +16,10 @@ function question(line) {
     return html("details", {}, html("summary", {}, ...text), html("p", {}, ...answer));
 }
 
-/** Says who leads in the end, and which accepted commands are gone. */
-function outcome(steps, nodes) {
-    const leaders = nodes.filter((it) => it.role === "leader").map((it) => `node ${it.id} leads term ${it.term}`);
-    const kept = nodes.flatMap((it) => it.cells.map((cell) => cell.text));
-    const accepted = steps.flatMap((it) => it.printed[0]?.match(/accepts the command (\d+)/)?.[1] ?? []);
-    // A snapshot does not show which commands it contains.
-    const lost = accepted.filter((it) => !kept.includes(it) && !kept.includes("snap"));
-    return `In the end, ${leaders.join(", and ") || "nobody leads"}. ${lost.length > 0 ? `The ${lost[0]} was accepted, but is in no log. ` : ""}`;
-}
-
 class Runner {
-    #verdict = html("div", { class: "verdict", role: "status" });
-    /** The text that the conversation belongs to. */
+    #verdict = new Verdict();
+    /** The text that the playback belongs to. */
     #ran;
-    /** Whether a folded prediction keeps the story from running until the reader asks for that. */
-    #isHeld = false;
     #shared = html("div", { class: "verdict", role: "note", hidden: "" });
 
     constructor(place, engine, key) {
@@ -40,18 +29,21 @@ class Runner {
         this.original = text;
         this.editor = new Editor(this.name, () => this.#edited(), (line) => this.#moved(line));
         this.palette = new Palette(verbs, this.editor, (...change) => this.#replace(...change));
-        this.conversation = new Conversation((after) => this.ask({ text: this.#ran, after }), (line) => this.editor.point(line));
+        this.playback = new Playback(this.ask, this.#verdict.element, {
+            onShow: (lines) => this.#isCurrent && this.editor.markPlaying(lines),
+            onPlay: () => (this.#isCurrent ? this.#resume() : this.#play()),
+            onPick: (lines) => this.#isCurrent && this.editor.point(lines[1]),
+            onEnd: (run) => this.#isCurrent && this.#conclude(run),
+        });
+        this.runButton = button("Run", () => this.#play(), { class: "main", title: "Ctrl+Enter" });
         this.undo = button("Undo", () => this.#change(() => this.editor.undo()));
         this.reset = button("Reset", () => this.#replace(text));
-        this.result = html("div", "result", this.#verdict, this.conversation.element);
+        const copyLink = copyButton("Copy link", () => addressOf(encodeStory(this.id, this.editor.text)));
+        const actions = html("div", "actions", this.runButton, this.undo, this.reset, copyLink);
         this.element = html("div", { class: "cluster", role: "group", tabindex: -1, "aria-label": `The story ${this.id}` },
             html("div", "questions", ...place.dataset.questions.split("\n").map(question)),
-            html("div", "source", this.#shared, this.editor.element, this.palette.element, html("div", "actions",
-                button("Run", () => this.#runAndShow(), { class: "main", title: "Ctrl+Enter" }),
-                this.undo,
-                this.reset,
-                copyButton("Copy link", () => addressOf(encodeStory(this.id, this.editor.text))))),
-            this.result,
+            html("div", "source", this.#shared, this.editor.element, actions, this.palette.element),
+            this.playback.element,
             html("div", "tools",
                 html("p", {}, "This runs the program as it is at this point. Only its verbs, their assertions and comments are understood."),
                 copyButton("Copy for stories.rs", () => this.editor.test)));
@@ -60,7 +52,7 @@ class Runner {
             event.stopPropagation();
             if (event.key === "Enter" && (event.ctrlKey || event.metaKey)) {
                 event.preventDefault();
-                this.#runAndShow();
+                this.#play();
             }
         });
         place.append(this.element);
@@ -69,39 +61,36 @@ class Runner {
     begin(saved) {
         this.own = saved ?? this.original;
         this.editor.text = this.own;
-        this.#showControls();
-        const folded = this.#foldedPrediction();
-        if (folded) {
-            this.#isHeld = true;
-            const prediction = folded.previousElementSibling.textContent.split("Predict.").at(-1);
-            this.#say("idle", html("b", {}, "Guess first, then press Run."), prediction);
-        } else {
-            this.#run();
+        // The ending would give away the answer to the page's prediction.
+        if (this.#load()) {
+            this.#verdict.say("idle", this.own.includes("\n") ? "Guess how it ends, then press Run." : "Add some verbs, then press Run.");
         }
+    }
+
+    /** Scrolls to the story's beginning, or as much farther as it takes to see Run. */
+    reveal() {
+        this.place.scrollIntoView();
+        this.runButton.scrollIntoView({ block: "nearest" });
     }
 
     /** The reader's own version stays saved until they change the one from the link. */
     follow(fragment) {
         const { text, error } = decodeStory(fragment, this.id);
         if (error) {
-            this.conversation.element.hidden = true;
-            this.#say("bad", error);
+            this.playback.load();
+            this.#verdict.say("stopped", error);
         } else {
             const back = button("Back to yours", () => this.#change(() => { this.editor.text = this.own; }));
             this.#shared.replaceChildren(html("p", {}, "This version is from a link. If you change it, it replaces yours. ", back));
             this.#shared.hidden = [text, this.original].includes(this.own);
             this.editor.replace(text);
-            this.#run();
+            this.#showEnding();
         }
-        (error ? this.#verdict : this.place).scrollIntoView({ block: error ? "center" : "start" });
+        (error ? this.#verdict.element : this.place).scrollIntoView({ block: error ? "center" : "start" });
     }
 
-    #foldedPrediction() {
-        return [...document.querySelectorAll("details.answer:not([open])")].find((answer) => {
-            const filter = answer.textContent.match(/cargo test -q --bins (\w+)/)?.[1];
-            const isAbove = answer.compareDocumentPosition(this.place) & Node.DOCUMENT_POSITION_FOLLOWING;
-            return filter && isAbove && this.name.includes(filter);
-        });
+    get #isCurrent() {
+        return this.#ran === this.editor.text;
     }
 
     #replace(text, line) {
@@ -112,9 +101,7 @@ class Runner {
         keepingFocus(this.element, () => {
             edit();
             this.#edited();
-            if (!this.#isHeld) {
-                this.#run();
-            }
+            this.#showEnding();
             if (line) {
                 this.editor.point(line);
             }
@@ -133,15 +120,16 @@ class Runner {
             // Storage is blocked or full, but the address survives a reload too.
             remember(encodeStory(this.id, text));
         }
-        if (!this.#isHeld) {
-            this.#say("idle", "You have changed the story. Press Run.");
-        }
+        this.playback.pause();
+        this.#verdict.say("idle", "You have changed the story. Press Run.");
         this.#showControls();
     }
 
     #moved(line) {
-        if (this.#ran === this.editor.text) {
-            this.conversation.pickLine(line);
+        // Otherwise, the text would scroll away under the caret.
+        this.playback.pause();
+        if (this.#isCurrent && this.playback.hasEnded) {
+            this.playback.pickLine(line);
         }
     }
 
@@ -151,46 +139,48 @@ class Runner {
         this.palette.update();
     }
 
-    #runAndShow() {
-        this.#run();
-        this.result.scrollIntoView({ block: "nearest" });
+    #play() {
+        if (reducedMotion.matches) {
+            this.#showEnding();
+        } else if (this.#load()) {
+            this.playback.play();
+        }
+        this.playback.element.scrollIntoView({ block: "nearest" });
     }
 
-    #run() {
+    #resume() {
+        if (!this.playback.hasEnded) {
+            this.#verdict.clear();
+        }
+        this.playback.play();
+    }
+
+    #showEnding() {
+        if (this.#load()) {
+            this.playback.finish();
+        }
+    }
+
+    /** Runs the text, and shows its first moment. Returns false if it is not understood. */
+    #load() {
+        this.editor.tidy();
         const { text } = this.editor;
-        const { steps, error, line } = this.ask({ text });
+        const { error, line, ...run } = this.ask({ text });
         this.editor.checkpoint();
-        [this.#ran, this.#isHeld] = [steps && text, false];
+        this.#ran = error ? undefined : text;
         this.#showControls();
-        this.conversation.element.hidden = !steps;
-        if (!steps) {
-            this.editor.mark([line]);
-            this.#say("bad", ...line ? [button(`Line ${line}`, () => this.editor.edit(line)), ": "] : [], ...withCode(error));
-            return;
+        this.#verdict.clear();
+        this.editor.mark([line]);
+        this.playback.load(error ? undefined : { text, ...run });
+        if (error) {
+            this.#verdict.say("stopped", ...line ? [button(`Line ${line}`, () => this.editor.edit(line)), ": "] : [], ...withCode(error));
         }
-        const failed = steps.filter((it) => it.failure);
-        const link = ({ lines: [first] }) => button(`line ${first}`, () => this.conversation.pickLine(first));
-        const last = steps.at(-1);
-        const { picture } = this.conversation.show(steps, text);
-        const ending = picture && html("b", {}, outcome(steps, picture.nodes));
-        if (last.error) {
-            this.#say("bad", "The story stops in ", link(last), `: ${last.error}.`);
-        } else if (failed.length > 0) {
-            const more = failed.length > 1 ? `, and so did ${failed.length - 1} more` : "";
-            this.#say("changed", ending, "The assertion in ", link(failed[0]), ` expected something else${more}.`);
-        } else {
-            this.#say("", ending, "No assertion fails.");
-        }
-        this.editor.mark(steps.filter((it) => it.failure || it.error).map((it) => it.lines[0]));
+        return !error;
     }
 
-    #say(tone, ...parts) {
-        const words = html("p", {}, ...parts);
-        this.#verdict.className = `verdict ${tone}`;
-        // A screen reader would repeat it at every keystroke.
-        if (tone !== "idle" || words.textContent !== this.#verdict.textContent) {
-            this.#verdict.replaceChildren(words);
-        }
+    #conclude(run) {
+        this.#verdict.show(run, this.playback);
+        this.editor.mark(run.steps.filter((it) => it.failure || it.error).map((it) => it.lines[0]));
     }
 }
 

@@ -19,6 +19,7 @@
 
     const root = new URL(path_to_root || ".", document.baseURI);
     const isFile = location.protocol === "file:";
+    const isFirstVisit = performance.getEntriesByType("navigation")[0]?.type === "navigate";
     const places = [...document.querySelectorAll(".live[data-files]")];
     const waiting = new Set(places);
     const unpacked = {};
@@ -102,19 +103,50 @@
         };
         button.textContent = saved === null ? `Run and change ${name}` : `Run your version of ${name}`;
         button.ariaExpanded = false;
-        button.onclick = () => (button.ariaExpanded === "true" ? button.ariaExpanded = false : show());
+        button.onclick = async () => {
+            if (button.ariaExpanded === "true") {
+                button.ariaExpanded = false;
+                (await opened)?.playback.pause();
+            } else {
+                (await show())?.reveal();
+            }
+        };
         return show;
     }
 
     const runners = window.WebAssembly ? [...document.querySelectorAll(".runner")] : [];
     const stories = new Map(runners.map((it) => [it.dataset.story, offer(it)]));
 
-    function followLink() {
+    /** Opens a story, and keeps it in view while the page loads, unless the reader moves on. */
+    async function landOn(show) {
+        let hasMoved = false;
+        for (const type of ["wheel", "pointerdown", "keydown"]) {
+            addEventListener(type, () => { hasMoved = true; }, { once: true, capture: true });
+        }
+        const runner = await show();
+        const land = () => {
+            if (runner && !hasMoved) {
+                runner.reveal();
+                runner.runButton.focus({ preventScroll: true });
+            }
+        };
+        land();
+        // A late font changes the height of all the text above, and not every browser makes up for that.
+        await document.fonts.ready;
+        land();
+    }
+
+    function followLink(event) {
         const fragment = location.hash.slice(1);
         if (/^s\d+\./.test(fragment)) {
             // The first story reports a link that fits none.
             const show = stories.get(fragment.split(".")[1]) ?? [...stories.values()][0];
             show?.().then((runner) => runner?.follow(fragment));
+        } else if (fragment.startsWith("run-") && (event || isFirstVisit)) {
+            const show = stories.get(fragment.slice("run-".length));
+            if (show) {
+                landOn(show);
+            }
         } else if (/^#p\d+\./.test(location.hash) && document.querySelector(".with-cover .hero")) {
             // Earlier releases had a playground on the front page, and its links lead here.
             location.replace(new URL(`playground.html${location.hash}`, root));
@@ -129,7 +161,7 @@
         const key = `stories:${location.pathname}`;
         const last = JSON.parse(sessionStorage.getItem(key));
         sessionStorage.removeItem(key);
-        if (last && performance.getEntriesByType("navigation")[0].type !== "navigate") {
+        if (last && !isFirstVisit) {
             document.querySelectorAll("main > details").forEach((it, at) => { it.open = last.unfolded[at]; });
             await Promise.all(last.ids.map((id) => stories.get(id)()));
             scrollBy(0, document.querySelector("main").children[last.at].getBoundingClientRect().top - last.top);

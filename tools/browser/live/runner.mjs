@@ -3,17 +3,34 @@
 import assert from 'node:assert/strict';
 import { gzipSync } from 'node:zlib';
 import { accessibilityFaults, colourFaults } from '../checks/accessibility.mjs';
+import { pass, passUntil } from './clock.mjs';
 import { Cluster } from './cluster.mjs';
-import { KEYBOARD, LAPTOP, NARROW, PHONE } from './screens.mjs';
+import { KEYBOARD, LAPTOP, moving, NARROW, PHONE, SHORT } from './screens.mjs';
 
 const PAGE = '05-three-nodes.html';
 const MAX_DOWNLOAD = 300_000;
+const SMALL_LAPTOP = { ...LAPTOP, width: 1280, height: 720 };
+
+/** The stories that break a promise, and what their verdicts say. */
+const BROKEN = {
+    'a_split_brain': 'two leaders in one term',
+    'two_majorities-without-the-rule': 'a committed entry is lost',
+    'a_crashed_voter-with-the-bug': 'two leaders in one term',
+    'a_lost_write-with-the-bug': 'a committed entry is lost',
+};
 
 async function openStory({ page, screen }, id) {
     const place = page.locator(`[data-story="${id}"]`);
     await place.locator('> button').evaluate((it) => it.ariaExpanded === 'true' || (it.focus(), it.click()));
-    await place.locator('.result p').first().waitFor();
+    await place.locator('.result .verdict p').first().waitFor();
     return Object.assign(new Cluster(), { page, place, input: screen.input, field: place.locator('textarea') });
+}
+
+async function assertOnScreen(place, ...parts) {
+    for (const part of parts) {
+        const { y, height } = await place.locator(part).boundingBox();
+        assert.ok(y >= 0 && y + height <= place.page().viewportSize().height + 1, `${part} is not on the screen, but at ${y}`);
+    }
 }
 
 /** Runs in the page. Asks the module directly. */
@@ -26,11 +43,80 @@ async function printedByModule({ dataset: { files, story } }) {
 async function runEveryStory(visit) {
     for (const id of await visit.page.locator('.runner').evaluateAll((all) => all.map((it) => it.dataset.story))) {
         const story = await openStory(visit, id);
+        await assertOnScreen(story.place, '.editor', '.main', '.picture');
         await story.press('Run');
         assert.deepEqual(await story.find('.printed').allTextContents(), await story.place.evaluate(printedByModule), `${id} shows other lines`);
-        // Only a story on a flawed program has a description after its name.
-        await story.shows(id.includes('-') ? 'The assertion in' : 'No assertion fails', '.verdict');
+        await story.shows(id in BROKEN ? `A promise is broken: ${BROKEN[id]}` : "Raft's promises were kept", '.verdict');
     }
+}
+
+async function watchAStory(visit) {
+    const { page } = visit;
+    const story = await openStory(visit, 'a_lost_leader');
+    const layout = () => Promise.all(['.result', '.picture', '.play'].map((it) => story.find(it).boundingBox()));
+    await story.press('Run');
+    const before = await layout();
+    await passUntil(story.find('.entry', '99'), 'the 99 never appears', 200);
+    await story.shows('propose(1, 99)', '.playing');
+    await passUntil(story.find('.message.lost'), 'no message is seen to be lost', 200);
+    const card = story.find('.message', 'RequestVote');
+    await passUntil(card, 'nobody asks for a vote', 100);
+    const start = await card.boundingBox();
+    await pass(page, 100);
+    assert.notDeepEqual(await card.boundingBox(), start, 'the message does not travel');
+    await assertOnScreen(story.place, '.now', '.picture', '[aria-selected=true]');
+    await passUntil(story.find('.deleted', '99'), 'the 99 is not struck out', 300);
+    assert.equal(await story.find('.result [role=status]').textContent(), '', 'something is announced before the end');
+    assert.deepEqual(await layout(), before, 'the layout moves');
+    await passUntil(story.find('.verdict.kept'), 'the story does not end');
+}
+
+async function interruptAStory(visit) {
+    const story = await openStory(visit, 'a_lost_leader');
+    for (const [name, interrupt] of Object.entries({
+        'Pause': () => story.press('Pause'),
+        'a step': () => story.press('↓'),
+        'skipping': () => story.press('Skip to the end').then(() => story.shows('The 99 is lost', '.verdict')),
+        'typing': () => story.field.press('Space'),
+        'closing': () => story.place.locator('> button').click(),
+    })) {
+        await story.press('Run');
+        assert.ok(await pass(visit.page, 1000) > 0, 'Run does not play');
+        await interrupt();
+        assert.equal(await pass(visit.page, 200), 0, `${name} does not stop the story`);
+    }
+}
+
+async function findTheBrokenPromise(visit) {
+    const story = await openStory(visit, 'a_split_brain');
+    await story.press('Run');
+    await story.press('Show that moment');
+    await story.shows('3 -> 2 t2 You have my vote.', '[aria-selected=true]');
+    assert.equal(await story.nodes('leader.marked'), 'n1 n2', 'the two leaders are not marked');
+    [...await accessibilityFaults(visit.page), ...await colourFaults(visit.page)].forEach(visit.tell);
+    await story.field.fill('let mut cluster = Cluster::of_three()?; cluster.tick(9)?;');
+    await story.press('Run');
+    await story.shows('The story did not finish', '.verdict > b');
+}
+
+/** Safari has no scroll anchoring, so a late font moves the page there. */
+async function followALinkToAStory({ page }) {
+    let sendFonts;
+    const mayArrive = new Promise((resolve) => { sendFonts = resolve; });
+    await page.route('**/*.woff2', (route) => mayArrive.then(() => route.continue()));
+    const link = await page.locator('main a[href*="#run-"]').first().evaluate((it) => it.href);
+    await page.goto(link, { waitUntil: 'domcontentloaded' });
+    await page.locator('.runner .main:focus').waitFor();
+    await page.addStyleTag({ content: '* { overflow-anchor: none } main { padding-top: 900px }' });
+    sendFonts();
+    await page.evaluate(() => document.fonts.ready);
+    await assertOnScreen(page.locator('.runner'), '.editor', '.main');
+}
+
+async function takeTheShortcut({ page }) {
+    await page.getByRole('link', { name: 'write your own' }).click();
+    await page.locator('[data-story=my_story] .main:focus').waitFor();
+    await assertOnScreen(page.locator('.runner'), '.editor', '.main');
 }
 
 async function electAnotherNode(visit) {
@@ -38,8 +124,8 @@ async function electAnotherNode(visit) {
     const downloads = () => requests.filter((url) => /\/playground-\w+\//.test(url));
     assert.deepEqual(downloads(), [], 'the module is loaded before its first use');
     const story = await openStory(visit, 'an_election');
-    await story.shows('How many answers does it wait for', '.verdict');
-    assert.equal(await story.find('.printed').count(), 0, 'a folded prediction is given away');
+    await story.shows('Guess how it ends', '.verdict');
+    assert.equal(await story.find('.printed:visible').count(), 0, 'a folded prediction is given away');
 
     for (const key of ['Tab', 'Tab', 'Tab', 'Control+Home', 'ArrowDown', 'End', ...Array(3).fill('ArrowLeft'), 'Backspace', '3', 'End', ...'//s?', 'Control+Enter']) {
         await page.keyboard.press(key);
@@ -67,7 +153,7 @@ async function loseACommandWithoutTyping(visit) {
     }
     await story.shows('node 1: t2 leader [4 t2 -] [5 t2 10]?', '.lines');
     await story.shows('node 1: t3 follower [4 t2 -] [5 t3 -]', '[aria-selected=true]');
-    await story.shows('node 3 leads term 3. The 10 was accepted, but is in no log.', '.verdict');
+    await story.shows('node 3 leads term 3. The 10 is lost, which is allowed', '.verdict');
     assert.equal(await visit.page.evaluate(() => document.documentElement.scrollWidth), visit.screen.width, 'the page scrolls sideways');
     (await colourFaults(visit.page)).forEach(visit.tell);
 }
@@ -116,7 +202,12 @@ keepAnEditWithFullStorage.prepare = ({ page }) => page.addInitScript(() => {
 });
 
 export const checks = ({ withStories }) => [
-    ...withStories.map((path) => [path, LAPTOP, runEveryStory]),
+    ...withStories.map((path) => [path, SMALL_LAPTOP, runEveryStory]),
+    [PAGE, moving(SHORT), watchAStory],
+    [PAGE, moving(LAPTOP), interruptAStory],
+    [PAGE, NARROW, findTheBrokenPromise],
+    ['index.html', SHORT, followALinkToAStory],
+    [PAGE, SHORT, takeTheShortcut],
     [PAGE, KEYBOARD, electAnotherNode],
     [PAGE, { ...NARROW, isFile: true }, loseACommandWithoutTyping],
     [PAGE, PHONE, keepThePlace],

@@ -3,15 +3,21 @@
 //! The page and this crate exchange JSON. Nothing is kept between requests: for a picture, the
 //! story runs again, and stops at the moment that the reader has picked.
 
+mod cards;
 #[path = "../../playground/src/exports.rs"]
 mod exports;
+mod judge;
 mod parser;
 mod picture;
 mod programs;
+mod punctuation;
+mod remarks;
 mod run;
+mod timeline;
 mod tokens;
 mod transcript;
 mod verbs;
+mod view;
 
 use serde::Deserialize;
 use serde_json::{Value, json};
@@ -35,6 +41,8 @@ struct Request {
     text: Option<String>,
     /// The index of a statement, and how many of its lines have been printed.
     after: Option<(usize, usize)>,
+    /// For a picture: the value that the whole run has reported, so that no column moves.
+    first_column: Option<u64>,
 }
 
 /// Answers a request:
@@ -42,7 +50,7 @@ struct Request {
 /// | request | answer |
 /// |---|---|
 /// | `story` | the `text` in the book, and the `verbs` to offer |
-/// | and `text` | the `steps`: what each statement prints, and how it fails |
+/// | and `text` | the `steps`: what each statement prints, and how it fails; and the timeline's report |
 /// | and `after` | what `picture.js` draws |
 ///
 /// If nothing can run, the answer has an `error`, and perhaps its `line`.
@@ -69,12 +77,24 @@ fn respond(request: &[u8]) -> Result<Value> {
         Err(error) => return Ok(json!({ "error": error.hint, "line": error.line })),
     };
     let mut cluster = (story.start)()?;
-    let steps = run::run(&mut *cluster, &statements, request.after);
-    match request.after {
-        None => Ok(json!({ "steps": steps })),
-        Some((at, _)) => {
-            let group = statements.get(at).and_then(parser::Statement::talkers);
-            Ok(picture::picture(&cluster.inspect()?, group))
-        }
+    if let Some((at, _)) = request.after {
+        run::run(&mut *cluster, &statements, request.after);
+        let statement = statements.get(at).or(statements.last());
+        let statement = statement.ok_or("The story is empty.")?;
+        let first_column = request.first_column.unwrap_or(1);
+        return Ok(picture::picture(
+            &cluster.inspect()?,
+            statement,
+            first_column,
+        ));
     }
+    let (steps, timeline) = timeline::record(|| -> Result<_> {
+        let steps = run::run(&mut *cluster, &statements, None);
+        // The last verb may have left work to do, whose result the last picture shows.
+        cluster.inspect()?;
+        Ok(steps)
+    });
+    let mut report = timeline.report();
+    report["steps"] = json!(steps?);
+    Ok(report)
 }

@@ -1,74 +1,87 @@
 //! Describes the nodes for the tour's picture. `playground::picture` documents the fields.
 
-use raft_kernel::{AppendWork, Change, Entry, MemoryStorage, RawNode, Status, Storage};
+use raft_kernel::{Change, Entry, Index};
 use serde_json::{Value, json};
 
-use crate::Result;
+use crate::parser::{Action, Expression, Statement};
+use crate::view::{NodeView, command};
 
-pub(crate) struct NodeView {
-    status: Status,
-    /// A box for each index, from 1 on.
-    cells: Vec<Value>,
-}
-
-impl NodeView {
-    pub(crate) fn new(raft: &RawNode<MemoryStorage>, writes: &[AppendWork]) -> Result<Self> {
-        let storage = raft.storage();
-        let indexes = storage.first_index()?..storage.last_index()? + 1;
-        let snapshot = |state| json!({ "state": state, "text": "snap" });
-        let mut cells = vec![snapshot("compacted"); usize::try_from(indexes.start - 1)?];
-        for entry in &storage.entries(indexes, u64::MAX)? {
-            let is_committed = entry.index <= storage.hard_state().commit;
-            cells.push(cell(
-                entry,
-                if is_committed { "committed" } else { "stored" },
-            ));
-        }
-        for write in writes {
-            if let Some(received) = &write.snapshot {
-                cells = vec![snapshot("writing"); usize::try_from(received.index)?];
-            }
-            for entry in &write.entries {
-                cells.truncate(usize::try_from(entry.index - 1)?);
-                cells.push(cell(entry, "writing"));
-            }
-        }
-        let status = raft.status();
-        Ok(Self { status, cells })
-    }
-}
-
-fn cell(entry: &Entry, state: &str) -> Value {
-    let byte = entry.command().and_then(|command| command.first());
-    let text = match entry.conf_change().map(|it| it.changes.as_slice()) {
-        Some([Change::AddVoter(id)]) => format!("+n{id}"),
-        Some([]) => "new".to_owned(),
-        Some(_) => "joint".to_owned(),
-        None => byte.map_or("no-op".to_owned(), u8::to_string),
-    };
-    json!({ "index": entry.index, "state": state, "term": entry.term, "text": text })
-}
-
-/// During a conversation, the nodes that are not among the `talkers` are cut off.
-pub(crate) fn picture(views: &[NodeView], talkers: Option<&[u64]>) -> Value {
-    let columns = views.iter().map(|it| it.cells.len()).fold(1, usize::max);
-    let node = |NodeView { status, cells }: &NodeView| {
-        let mut cells = cells.clone();
-        cells.resize(columns, json!({ "state": "empty", "text": "" }));
+/// Draws the nodes during a statement. The entries before `first_column` share one column.
+pub(crate) fn picture(views: &[NodeView], statement: &Statement, first_column: Index) -> Value {
+    let last = views
+        .iter()
+        .map(NodeView::last_index)
+        .fold(first_column, Index::max);
+    let shared = first_column.saturating_sub(1);
+    let columns = shared.max(1)..=last;
+    let node = |view: &NodeView| {
+        let cells: Vec<_> = columns.clone().map(|it| cell(view, it, shared)).collect();
+        let is_apart = statement.talkers().is_some_and(|it| !it.contains(&view.id));
         json!({
-            "id": status.id,
-            "role": status.soft_state.role.to_string(),
-            "term": status.hard_state.term,
-            "vote": status.hard_state.vote.map(|id| (format!("voted n{id}"), false)),
-            "apart": talkers.filter(|it| !it.contains(&status.id)).map(|_| "cut off"),
+            "id": view.id,
+            "role": view.role.to_string(),
+            "term": view.hard_state.term,
+            "vote": view.hard_state.vote.map(|id| (format!("voted n{id}"), false)),
+            "apart": is_apart.then_some("cut off"),
             "cells": cells,
         })
     };
     let nodes: Vec<Value> = views.iter().map(node).collect();
-    let indexes: Vec<usize> = (1..=columns).collect();
+    let heading = |index| match index {
+        2.. if index == shared => format!("1–{index}"),
+        _ => index.to_string(),
+    };
+    let indexes: Vec<String> = columns.map(heading).collect();
     json!({
         "picture": { "nodes": nodes, "indexes": indexes, "clients": [], "cards": [] },
         "nodes": vec![json!({ "timer": [0, 0] }); views.len()],
         "groups": [],
+        "marks": marks(statement),
     })
+}
+
+fn cell(view: &NodeView, index: Index, shared: Index) -> Value {
+    let entry = view.entry(index);
+    let state = match entry {
+        _ if index > view.last_index() => "empty",
+        _ if index > view.written => "writing",
+        None => "compacted",
+        Some(_) if index == shared => "bootstrap",
+        Some(_) if index <= view.written_commit => "committed",
+        Some(_) => "stored",
+    };
+    let (term, text) = match entry {
+        _ if index > view.last_index() => (None, String::new()),
+        _ if index == shared => (None, "…".to_owned()),
+        None => (None, "snap".to_owned()),
+        Some(entry) => (Some(entry.term), label(entry)),
+    };
+    json!({ "index": index, "state": state, "term": term, "text": text })
+}
+
+/// Returns the text in an entry's box.
+pub(crate) fn label(entry: &Entry) -> String {
+    match entry.conf_change().map(|it| it.changes.as_slice()) {
+        Some([Change::AddVoter(id)]) => format!("+n{id}"),
+        Some([]) => "new".to_owned(),
+        Some(_) => "joint".to_owned(),
+        None => command(entry).map_or("no-op".to_owned(), |it| it.to_string()),
+    }
+}
+
+/// Points at the nodes that a verb acts on, because many verbs change nothing else in the picture.
+fn marks(statement: &Statement) -> Vec<Value> {
+    let Action::Evaluate(Expression::Call(verb, arguments)) = &statement.action else {
+        return Vec::new();
+    };
+    let one = std::slice::from_ref(&arguments.node);
+    let (nodes, note) = match *verb {
+        "time_out" | "give_up_on_leader" => (one, "times out"),
+        "tick" => (one, "one tick"),
+        "crash" => (one, "crashes"),
+        "stall_disks" => (&arguments.group[..], "disk stalls"),
+        _ => (one, ""),
+    };
+    let mark = |node| json!({ "node": node, "index": 0, "note": note });
+    nodes.iter().map(mark).collect()
 }

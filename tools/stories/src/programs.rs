@@ -3,8 +3,8 @@
 use raft_kernel::AppendWork;
 
 use crate::Result;
-use crate::picture::NodeView;
 use crate::verbs::Arguments;
+use crate::view::NodeView;
 
 pub(crate) struct Story {
     pub(crate) id: &'static str,
@@ -19,15 +19,30 @@ pub(crate) trait Program {
     /// Returns the verb's result as an assertion would print it.
     fn call(&mut self, verb: &str, arguments: &Arguments) -> Result<String>;
 
-    /// Returns the nodes. This takes their queued writes, so the story cannot go on.
+    /// Lets the nodes settle, and returns them. That would change the story, so it cannot go on.
     fn inspect(self: Box<Self>) -> Result<Vec<NodeView>>;
 }
 
-/// No write is queued before chapter 09, whose own method takes precedence over this one.
-trait SynchronousWrites {
-    fn next_write(&mut self) -> Option<AppendWork> {
-        None
+/// Stands in for methods that a node gets in later chapters. Its own methods take precedence.
+trait LaterMethods {
+    fn queued_writes(&self) -> Vec<&AppendWork> {
+        Vec::new()
     }
+
+    fn restart(&mut self) -> Result<()> {
+        Err("the node cannot restart yet".into())
+    }
+}
+
+/// Goes into the reader's `node.rs`, whose only way to look at a queued write is to take it.
+macro_rules! expose_writes {
+    () => {
+        impl Node {
+            pub fn queued_writes(&self) -> Vec<&AppendWork> {
+                self.writes.iter().collect()
+            }
+        }
+    };
 }
 
 // These shadow the standard macros in the reader's files.
@@ -40,24 +55,55 @@ macro_rules! eprintln {
 
 macro_rules! adapt {
     ($cluster:ident, $arguments:ident; $($verb:literal => $call:expr,)*) => {
-        use super::{Arguments, NodeView, Program, Result, Story, SynchronousWrites};
+        use super::{Arguments, LaterMethods, NodeView, Program, Result, Story};
         use cluster::Cluster;
 
-        /// Stands between the reader's cluster and nodes, so that a verb can be stopped halfway.
+        /// Stands between the reader's nodes and inboxes, so that lost messages can be shown too.
+        mod peers {
+            use crossbeam_channel::Receiver;
+            use raft_kernel::Message;
+
+            use super::real_peers;
+            use crate::timeline::note;
+
+            #[derive(Clone)]
+            pub struct Peers(real_peers::Peers);
+
+            impl Peers {
+                pub fn new(size: u64) -> (Self, Vec<Receiver<Message>>) {
+                    let (peers, inboxes) = real_peers::Peers::new(size);
+                    note(|it| it.begin_cluster(&inboxes));
+                    (Self(peers), inboxes)
+                }
+
+                pub fn send(&self, message: Message) -> bool {
+                    note(|it| it.send(&message));
+                    self.0.send(message)
+                }
+            }
+        }
+
+        /// Stands between the reader's cluster and nodes, to watch a verb or to stop it halfway.
         mod node {
             #[allow(unused_imports)]
             pub use super::real_node::*;
-            use super::{Result, peers::Peers, real_node};
+            #[allow(unused_imports)]
+            use super::LaterMethods;
+            use super::{NodeView, Result, peers::Peers, real_node};
+            use crate::timeline::note;
 
             pub struct Node(pub real_node::Node);
 
             impl Node {
                 pub fn new(id: u64, peers: Peers) -> Result<Self> {
-                    real_node::Node::new(id, peers).map(Node)
+                    let node = Node(real_node::Node::new(id, peers)?);
+                    node.report()?;
+                    Ok(node)
                 }
 
                 pub fn step(&mut self, message: raft_kernel::Message) -> Result<()> {
                     crate::transcript::count_message()?;
+                    note(|it| it.deliver(&message));
                     let is_request = matches!(message.body.name(), "RequestVote" | "RequestPreVote");
                     let is_newer = message.term > self.raft().term();
                     self.0.step(message)?;
@@ -69,12 +115,32 @@ macro_rules! adapt {
                 }
 
                 pub fn settle(&mut self) -> Result<()> {
-                    self.0.settle()
+                    self.0.settle()?;
+                    self.report()
+                }
+
+                pub fn restart(&mut self) -> Result<()> {
+                    self.0.restart()?;
+                    self.report()
+                }
+
+                pub fn propose(&mut self, command: &[u8]) -> Result<raft_kernel::Proposed> {
+                    let proposed = self.0.propose(command)?;
+                    note(|it| it.propose(command, proposed));
+                    Ok(proposed)
                 }
 
                 pub fn tick(&mut self) -> Result<()> {
                     crate::transcript::count_tick()?;
                     self.0.tick()
+                }
+
+                pub fn view(&self) -> Result<NodeView> {
+                    NodeView::new(self.raft(), &self.queued_writes(), self.state().to_string())
+                }
+
+                fn report(&self) -> Result<()> {
+                    note(|it| self.view().map(|view| it.observe(&view))).unwrap_or(Ok(()))
                 }
             }
 
@@ -93,7 +159,7 @@ macro_rules! adapt {
             }
         }
 
-        impl SynchronousWrites for real_node::Node {}
+        impl LaterMethods for real_node::Node {}
 
         impl Program for Cluster {
             fn call(&mut self, verb: &str, $arguments: &Arguments) -> Result<String> {
@@ -108,11 +174,10 @@ macro_rules! adapt {
             fn inspect(mut self: Box<Self>) -> Result<Vec<NodeView>> {
                 let mut views = Vec::new();
                 for id in 1..=self.size() {
-                    let node = &mut self.node(id)?.0;
+                    let node = self.node(id)?;
                     // A node that has stopped with an error is drawn as it was.
                     let _ = node.settle();
-                    let writes: Vec<_> = std::iter::from_fn(|| node.next_write()).collect();
-                    views.push(NodeView::new(node.raft(), &writes)?);
+                    views.push(node.view()?);
                 }
                 Ok(views)
             }

@@ -5,6 +5,7 @@ use serde::Serialize;
 use crate::Result;
 use crate::parser::{Action, Expression, Statement};
 use crate::programs::Program;
+use crate::timeline::{Timeline, note};
 use crate::transcript::TRANSCRIPT;
 
 /// What became of a statement.
@@ -30,7 +31,9 @@ pub(crate) fn run(
     for (at, statement) in statements.iter().enumerate() {
         let pause_after = pause.and_then(|(last, count)| (last == at).then_some(count));
         TRANSCRIPT.with_borrow_mut(|it| it.pause_after = pause_after);
+        note(|it| it.begin_statement(at));
         let result = carry_out(program, &statement.action);
+        note(Timeline::end_statement);
         let is_last = result.is_err() || pause_after.is_some();
         steps.push(Step {
             lines: statement.lines,

@@ -2,6 +2,7 @@
 
 use std::cell::RefCell;
 
+use crate::timeline::{Timeline, note};
 use crate::{MAX_MESSAGES, MAX_TICKS, Result};
 
 #[derive(Default)]
@@ -23,6 +24,7 @@ thread_local! {
 
 pub(crate) fn print(line: std::fmt::Arguments<'_>) {
     let line = line.to_string();
+    note(Timeline::print);
     TRANSCRIPT.with_borrow_mut(|it| {
         // A remark in parentheses explains the message before it.
         if line.trim_start().starts_with('(') {

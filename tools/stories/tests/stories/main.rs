@@ -1,7 +1,9 @@
 //! What a page shows for a story.
 
 mod cargo;
+mod punctuation;
 mod random;
+mod verdict;
 
 use serde_json::{Value, json};
 
@@ -18,11 +20,11 @@ fn run(story: &str, rest: &str) -> Value {
 #[test]
 fn what_is_not_understood_gets_its_line_and_a_hint() {
     for (text, hint) in [
-        ("cluster.tick(1)?\ncluster.tick(1)?;", "`cluster.tick(1)?;`"),
+        ("cluster.tick(1)?\ncluster.tick(1)?;", "End it with `;`"),
         ("cluster.tick(1)?", "End it with `;`"),
         ("cluster.tick(3);", "put a `?`"),
         ("Timeout(2);", "`cluster.time_out(1)?;`"),
-        ("cluster.talk(&[1 2])?;", "`cluster.talk(&[1, 2])?;`"),
+        ("cluster.talk(1, 2)?;", "`cluster.talk(&[1, 2])?;`"),
         ("cluster.propose(1, 256)?;", "0 to 255"),
         ("cluster.crash(1)?;", "later in the book"),
         (
@@ -112,4 +114,26 @@ fn words_that_nobody_says_point_to_their_file() {
     let answer = run("figure_8", "cluster.talk_until(&ALL, \"Aye\")?;");
     let error = answer["steps"][1]["error"].as_str().unwrap();
     assert!(error.contains("src/words.rs"), "{error}");
+}
+
+#[test]
+fn a_message_is_lost_in_the_conversation_that_drops_it() {
+    let answer = run(
+        "my_story",
+        "cluster.tick(1)?; cluster.settle()?; cluster.talk(&[1, 2])?;",
+    );
+    let names = |moment: &Value| {
+        let cards = moment["cards"].as_array().unwrap().iter();
+        cards
+            .map(|it| json!([it["to"], it["name"]]))
+            .collect::<Value>()
+    };
+    let moments: Value = answer["moments"]
+        .as_array()
+        .unwrap()
+        .iter()
+        .map(names)
+        .collect();
+    let sent = json!([[2, "heartbeat"], [3, "✗ lost"]]);
+    assert_eq!(moments, json!([[], [], [], sent, [[1, "ok"]], []]));
 }

@@ -26,15 +26,9 @@ pub(crate) fn story(id: &str, rng: &mut StdRng) -> String {
     };
     for _ in 0..rng.random_range(0..30) {
         let verb = book["verbs"].as_array().unwrap().choose(rng).unwrap();
-        let group: Vec<u64> = (1..=size).filter(|_| rng.random_bool(0.75)).collect();
-        let line = (verb["pattern"].as_str().unwrap())
-            .replace("NODE", &rng.random_range(1..=size).to_string())
-            .replace("NEWCOMER", &rng.random_range(1..=4).to_string())
-            .replace("COMMAND", &rng.random::<u8>().to_string())
-            .replace("GROUP", &format!("&{group:?}"))
-            .replace("WORDS", "\"I \"");
+        let line = statement(verb["pattern"].as_str().unwrap(), size, 0.75, rng);
         let at = rng.random_range(first + 1..=lines.len());
-        lines.insert(at, line + ";");
+        lines.insert(at, line);
         let answer = ask(&json!({ "story": id, "text": lines.join("\n") }));
         // Otherwise, nearly every story would end early.
         let last = answer["steps"].as_array().unwrap().last().unwrap();
@@ -53,4 +47,53 @@ pub(crate) fn story(id: &str, rng: &mut StdRng) -> String {
         }
     }
     text
+}
+
+/// Returns a long story about a rightly founded cluster, with any of the verbs that `id` has.
+pub(crate) fn ordeal(id: &str, rng: &mut StdRng) -> String {
+    let book = ask(&json!({ "story": id }));
+    let mut verbs = book["verbs"].as_array().unwrap().clone();
+    verbs.retain(|it| it["name"] != "bootstrap_voters");
+    let can_propose = verbs.iter().any(|it| it["name"] == "propose");
+    let (size, founders) = *[(3, 3), (3, 3), (3, 1), (5, 3), (5, 5)]
+        .choose(rng)
+        .unwrap();
+    let founders: Vec<u64> = (1..=founders).collect();
+    let mut lines = vec![format!("let mut cluster = Cluster::new({size})?;")];
+    for id in &founders {
+        lines.push(format!("cluster.node({id})?.bootstrap(&{founders:?})?;"));
+    }
+    for _ in 0..150 {
+        // With equal weights, little would ever be committed.
+        let pattern = match rng.random_range(0..10) {
+            0..3 => "cluster.talk(GROUP)?",
+            3 => "cluster.time_out(NODE)?",
+            4 if can_propose => "cluster.propose(NODE, COMMAND)?",
+            _ => verbs.choose(rng).unwrap()["pattern"].as_str().unwrap(),
+        };
+        let share = if pattern.contains("talk") { 0.75 } else { 0.3 };
+        lines.push(statement(pattern, size, share, rng));
+    }
+    // A `talk_until` that waits in vain would end the story. Until then, it does what `talk` does.
+    loop {
+        let answer = ask(&json!({ "story": id, "text": lines.join("\n") }));
+        let steps = answer["steps"].as_array().unwrap();
+        let line = &mut lines[steps.len() - 1];
+        match line.split_once(", \"") {
+            Some((call, _)) => *line = call.replace("_until", "") + ")?;",
+            None => return lines.join("\n"),
+        }
+    }
+}
+
+/// Fills in a verb's pattern. On average, a group has `share` of the nodes.
+fn statement(pattern: &str, size: u64, share: f64, rng: &mut StdRng) -> String {
+    let group: Vec<u64> = (1..=size).filter(|_| rng.random_bool(share)).collect();
+    let words = ["I ", "my vote", "I match", "put"].choose(rng).unwrap();
+    format!("{pattern};")
+        .replace("NODE", &rng.random_range(1..=size).to_string())
+        .replace("NEWCOMER", &rng.random_range(1..=size.max(4)).to_string())
+        .replace("COMMAND", &rng.random::<u8>().to_string())
+        .replace("GROUP", &format!("&{group:?}"))
+        .replace("WORDS", &format!("{words:?}"))
 }

@@ -1,0 +1,61 @@
+//! Describes the end of a story that has broken no promise, including what only looks like harm.
+
+use raft_kernel::{Entry, Role};
+
+use crate::judge::Judge;
+use crate::view::{NodeView, command};
+
+/// `accepted` has the entry of each command that a leader has taken from its client.
+pub(crate) fn remarks(judge: &Judge, accepted: &[Entry]) -> Vec<String> {
+    let mut remarks = leaders(&judge.nodes);
+    remarks.extend(dropped(judge, accepted));
+    remarks.extend(behind(&judge.nodes));
+    remarks
+}
+
+fn leaders(nodes: &[NodeView]) -> Vec<String> {
+    let leaders = nodes.iter().filter(|it| it.role == Role::Leader);
+    let leaders = leaders.map(|it| (it.hard_state.term, it.id));
+    let Some((term, id)) = leaders.clone().max() else {
+        return vec!["In the end, nobody leads.".to_owned()];
+    };
+    let mut remarks = vec![format!("In the end, node {id} leads term {term}.")];
+    for (term, id) in leaders.filter(|it| it.0 < term) {
+        remarks.push(format!(
+            "Node {id} has yet to hear that its term {term} is over."
+        ));
+    }
+    remarks
+}
+
+fn dropped(judge: &Judge, accepted: &[Entry]) -> Option<String> {
+    let is_dropped = |entry: &&Entry| match judge.committed(entry.index) {
+        Some(committed) => committed != *entry,
+        None => judge.nodes.iter().all(|it| it.lacks(entry)),
+    };
+    let commands = accepted.iter().filter(is_dropped).filter_map(command);
+    Some(
+        match &commands.map(|it| it.to_string()).collect::<Vec<_>>()[..] {
+            [] => return None,
+            [one] => format!("The {one} is lost, which is allowed: it was never committed."),
+            [others @ .., last] => format!(
+                "The commands {} and {last} are lost, which is allowed: they were never committed.",
+                others.join(", ")
+            ),
+        },
+    )
+}
+
+fn behind(nodes: &[NodeView]) -> Option<String> {
+    let newest = nodes.iter().max_by_key(|it| it.applied)?;
+    let behind = nodes.iter().filter(|it| it.state != newest.state);
+    Some(
+        match &behind.map(|it| it.id.to_string()).collect::<Vec<_>>()[..] {
+            [] => return None,
+            [one] => format!("Node {one} is only behind."),
+            [others @ .., last] => {
+                format!("Nodes {} and {last} are only behind.", others.join(", "))
+            }
+        },
+    )
+}
