@@ -82,7 +82,9 @@ class Practice {
         }
         this.#feedback.append(html("div", "actions", button("Next problem", () => this.#go(1), "main")));
         this.#feedback.focus({ preventScroll: true });
-        words.scrollIntoView({ block: "nearest" });
+        // Beside the logs, the replay can come into view without pushing them out.
+        const isBeside = this.#feedback.offsetTop === this.#problem.offsetTop;
+        (isBeside ? this.#feedback : words).scrollIntoView({ block: "nearest" });
     }
 }
 

@@ -1,11 +1,26 @@
 // Makes a teacher's sheets and their key. The phrase goes to the engine, and nowhere else.
 
-import { button, html, loadStyle, mount } from "./dom.js";
+import { button, html, loadStyle, mount, render } from "./dom.js";
 import { loadEngine } from "./engine.js";
 import { termsTable } from "./terms.js";
 
 /** The number of sheets between two updates of the progress. */
 const BATCH = 10;
+
+/** What another keyboard may type differently. The phrase cannot be tidied, because that would change its sheets. */
+const FRAGILE = [
+    [/[\p{Quotation_Mark}`ʼ′]| \u0301/u, "an apostrophe or a quotation mark"],
+    [/\p{Dash}/u, "a hyphen or a dash"],
+    [/\s\s|\t/, "extra space between words"],
+    [/\p{Default_Ignorable_Code_Point}/u, "an invisible character"],
+];
+
+/** @param {string} phrase */
+function warningAbout(phrase) {
+    const found = FRAGILE.filter(([pattern]) => pattern.test(phrase.normalize("NFKC").trim())).map(([, name]) => name);
+    return found.length === 0 ? "" : `This phrase has ${found.join(", and ")}. Another keyboard may type that differently, `
+        + "and give other sheets. For a new quiz, keep to letters, digits and single spaces.";
+}
 
 function sheet(problems, variant, set) {
     const task = ({ kind, logs, question, choices }, at) => html("div", "task",
@@ -30,6 +45,7 @@ export async function open(place, { engine, folder }) {
     // Without a name or a form, the browser has no reason to remember or to send the phrase.
     const phrase = html("input", { type: "text", autocomplete: "off", autocapitalize: "off", autocorrect: "off", spellcheck: false });
     const count = html("input", { type: "text", inputmode: "numeric", value: 30, size: 4 });
+    const warning = html("p", { class: "verdict fragile", "aria-live": "polite" });
     const status = html("p", { role: "status" });
     const preview = html("div", { class: "preview", tabindex: 0, role: "group", "aria-label": "The first variant" });
     const printer = button("Print", () => print(), "main");
@@ -45,6 +61,11 @@ export async function open(place, { engine, folder }) {
 
     async function make(draw, what) {
         const [mine, pages] = [clear(), []];
+        if (phrase.value.trim() === "") {
+            status.replaceChildren(html("b", "no", "Enter a secret phrase first, such as five random words."));
+            phrase.focus();
+            return;
+        }
         const total = /^\s*\d{1,6}\s*$/.test(count.value) ? Number(count.value) : 0;
         /** Lets the browser paint. Returns whether the job is still wanted. */
         const report = (text, progress = {}) => new Promise((resolve) => {
@@ -76,10 +97,12 @@ export async function open(place, { engine, folder }) {
         field.oninput = clear;
         field.addEventListener("keydown", (event) => event.key === "Enter" && makeSheets());
     }
+    phrase.addEventListener("input", () => render(warning, warningAbout(phrase.value)));
     clear();
     mount(place, "Quiz sheets", [
         html("div", "fields", html("label", {}, "Secret phrase", phrase), html("label", {}, "Sheets", count)),
         html("div", "actions", button("Make the sheets", makeSheets), button("Make the key", () => make(key, "the key")), printer),
+        warning,
         status,
         preview,
     ], () => null);

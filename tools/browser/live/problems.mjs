@@ -64,8 +64,50 @@ async function printAQuiz(visit) {
     await quiz.shows('from 1 to 500', '[role=status]');
 }
 
+async function warnOfAFragilePhrase(visit) {
+    const quiz = await Cluster.open(visit);
+    const field = visit.page.getByLabel('Secret phrase');
+    await field.fill(' ');
+    await quiz.press('Make the sheets');
+    await quiz.shows('Enter a secret phrase', '[role=status]');
+    // Teachers have printed sheets from such phrases, so these two must stay apart.
+    for (const [phrase, set] of [["Ada's class", '1-3808'], ['Ada’s class', '1-9858']]) {
+        await field.fill(phrase);
+        await quiz.press('Make the key');
+        await quiz.find('[role=status]', `Set ${set}`).waitFor();
+        await quiz.shows('an apostrophe', '.fragile');
+    }
+    for (const [phrase, cause] of [['a–b', 'a dash'], ['a  b', 'extra space'], ['a\u200bb', 'invisible']]) {
+        await field.fill(phrase);
+        await quiz.shows(cause, '.fragile');
+    }
+    await field.fill('crème\u00a0zebra 7  ');
+    assert.equal(await quiz.find('.fragile').textContent(), '', 'a harmless phrase gets a warning');
+}
+
+async function fitALaptop(visit) {
+    const practice = await Cluster.open(visit);
+    const heading = await visit.page.locator('main h1').boundingBox();
+    for (const number of [1, 7, 8, 9]) {
+        await practice.openLink(`q1.${number}`);
+        const [title, logs, form] = await Promise.all(['.title', '.terms', 'form'].map((it) => practice.find(it).boundingBox()));
+        assert.equal(title.x, heading.x, 'the problem is not aligned with its heading');
+        assert.ok(form.x >= logs.x + logs.width, 'the question is not beside the logs');
+        const bottom = await practice.button('Check').evaluate((it) => it.getBoundingClientRect().bottom + scrollY);
+        assert.ok(bottom <= visit.screen.height, `problem ${number} ends below the first screen, at ${bottom} px`);
+    }
+    await practice.press(practice.find('label', 'Yes'));
+    await practice.press('Check');
+    for (const part of ['.terms', '.verdict', '.picture']) {
+        const { y, height } = await practice.find(part).boundingBox();
+        assert.ok(y >= 0 && y + height <= visit.screen.height, `after the answer, ${part} is not on the screen`);
+    }
+}
+
 export const checks = () => [
     ['practice.html', NARROW, loseAnElection],
     ['practice.html', moving(KEYBOARD), seeAnEntryErased],
+    ['practice.html', LAPTOP, fitALaptop],
+    ['teaching/quiz.html', NARROW, warnOfAFragilePhrase],
     ['teaching/quiz.html', { ...LAPTOP, isFile: true }, printAQuiz],
 ];
