@@ -101,6 +101,8 @@ async function findTheBrokenPromise(visit) {
 
 /** Safari has no scroll anchoring, so a late font moves the page there. */
 async function followALinkToAStory({ page }) {
+    // Leaving earlier would abort the front page's requests.
+    await page.locator('.live.ready').evaluate(() => document.fonts.ready);
     let sendFonts;
     const mayArrive = new Promise((resolve) => { sendFonts = resolve; });
     await page.route('**/*.woff2', (route) => mayArrive.then(() => route.continue()));
