@@ -28,7 +28,7 @@ export function missing(browser, address, view, found) {
         }
         const own = `the request for ${new URL(gone).pathname} returned 404`;
         faults.filter((fault) => fault !== own).forEach(tell);
-        const links = await page.locator('main a[href], .chapter a[href], .skip-link')
+        const links = await page.locator('main a[href], .toc a[href], .skip-link')
             .evaluateAll((all) => all.map((link) => link.href));
         if (links.length === 0) {
             tell('there is no link back to the book');

@@ -53,7 +53,7 @@ fn an_option_in_a_text_is_kept_on_one_line() {
         "<code>run <span class=\"option\">--data-dir</span> data/one</code>",
         "<code><span class=\"option\">-q</span></code>",
         "<code>first - 1</code>",
-        "run <span class=\"option\">--join</span> 1\n</code>",
+        "run <span class=\"option\">--join</span> 1\n</span></code>",
     ] {
         assert!(html.contains(code), "{code} is missing in\n{html}");
     }
