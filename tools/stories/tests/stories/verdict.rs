@@ -126,7 +126,7 @@ fn entries_with_the_same_index_and_term_can_differ() {
 fn an_entry_is_lost_once_a_leader_lacks_it_even_if_it_was_compacted_at_its_commit() {
     let text = "cluster.propose(1, 1)?;".repeat(5)
         + "cluster.talk(&ALL)?; cluster.stall_disks(&[2]);
-        cluster.propose(1, 10)?; cluster.talk(&[1, 2])?;
+        cluster.propose(1, 10)?; cluster.talk_until(&[1, 2], \"I match\")?;
         cluster.crash(2)?; cluster.stall_disks(&[]);
         cluster.time_out(3)?; cluster.talk_until(&[2, 3], \"my vote\")?;";
     let answer = run("a_lost_write-with-the-bug", &text);
