@@ -52,7 +52,7 @@ fn a_message_in_a_block_of_plain_text_is_indexed() {
 #[test]
 fn notes_labels_and_translations_are_left_out_but_captions_are_not() {
     let page = r#"<aside class="notes first">Pause<br>here.</aside>
-<figure class="drawing step"><svg><path d=""/><text>n1</text></svg><figcaption>A vote.</figcaption></figure>
+<figure class="drawing step"><svg viewBox="0 0 9 9"><path d=""/><text>n1</text></svg><figcaption>A vote.</figcaption></figure>
 <div class="live-text"><div>Without</div> scripts.</div>
 
 Run <span data-language="rust">cargo</span><span data-language="python go">grader</span>.
