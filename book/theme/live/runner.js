@@ -70,6 +70,11 @@ class Runner {
     /** Scrolls to the story's beginning, or as much farther as it takes to see Run. */
     reveal() {
         this.place.scrollIntoView();
+        const { element } = this.playback;
+        // Side by side, both fit. If only Run scrolled the result into view, another button would slide under the pointer.
+        if (element.getBoundingClientRect().top < this.runButton.getBoundingClientRect().top) {
+            element.scrollIntoView({ block: "nearest" });
+        }
         this.runButton.scrollIntoView({ block: "nearest" });
     }
 

@@ -59,6 +59,9 @@ const AUTOCORRECTION = [
     // A sentence begins with a capital letter.
     [/\b(Let|Mut|Log|Format|Assert(_eq|_ne)?)\b|\.[A-Z](?=[a-z])/g, lowerCase],
     [/(?<!= ?)\bCluster(?= *[.=])/g, lowerCase],
+    // Autocorrection knows these as ordinary words.
+    [/&all\b/gi, "&ALL"],
+    [/\bcluster::/g, "Cluster::"],
 ];
 
 const rewrite = (text, rules) => rules.reduce((result, rule) => result.replace(...rule), text);

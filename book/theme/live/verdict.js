@@ -54,7 +54,8 @@ export class Verdict {
         } else if (error) {
             this.#set("stopped", html("b", {}, "The story did not finish"), error, aside("Up to there, none of Raft's promises was broken. "));
         } else {
-            this.#set("kept", html("b", {}, "Raft's promises were kept"), html("p", {}, KEPT), aside(`${remarks.join(" ")} `));
+            const [ending, ...details] = remarks;
+            this.#set("kept", html("b", {}, "Raft's promises were kept"), html("p", {}, `${KEPT} `, html("strong", {}, ending)), aside(`${details.join(" ")} `));
         }
     }
 

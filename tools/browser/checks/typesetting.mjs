@@ -1,6 +1,7 @@
 // Checks the fonts, and that prose, code, a command and its output look different.
 
 import assert from 'node:assert/strict';
+import { colourFaults } from './accessibility.mjs';
 import { settled } from './in-page.mjs';
 import { close, nameOf, open } from '../views.mjs';
 
@@ -24,6 +25,10 @@ async function kindsOfText(page, url) {
     await page.goto(url);
     for (const theme of ['light', 'rust', 'coal', 'navy', 'ayu']) {
         await page.locator(`#mdbook-theme-${theme}`).dispatchEvent('click');
+        await page.emulateMedia({ media: 'screen' });
+        await page.evaluate(settled);
+        const [fault] = await colourFaults(page);
+        assert.ok(!fault, `in ${theme}: ${fault}`);
         // Printers leave out backgrounds.
         for (const [media, cue] of [['screen', 'backgroundColor'], ['print', 'borderTop']]) {
             await page.emulateMedia({ media });
@@ -33,6 +38,8 @@ async function kindsOfText(page, url) {
             assert.notEqual(output[cue], code[cue], `a terminal looks like code ${where}`);
             assert.notEqual(command.fontWeight, output.fontWeight, `a command looks like output ${where}`);
         }
+        const paper = await page.locator('.page-wrapper').evaluate((it) => getComputedStyle(it).backgroundColor);
+        assert.equal(paper, 'rgb(255, 255, 255)', `${theme} is not printed on white`);
     }
 }
 

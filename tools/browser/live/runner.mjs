@@ -44,10 +44,18 @@ async function runEveryStory(visit) {
     for (const id of await visit.page.locator('.runner').evaluateAll((all) => all.map((it) => it.dataset.story))) {
         const story = await openStory(visit, id);
         await assertOnScreen(story.place, '.editor', '.main', '.picture');
+        const { y } = await story.find('.main').boundingBox();
         await story.press('Run');
+        assert.ok(Math.abs((await story.find('.main').boundingBox()).y - y) < 20, `${id} moves Run from under the pointer`);
         assert.deepEqual(await story.find('.printed').allTextContents(), await story.place.evaluate(printedByModule), `${id} shows other lines`);
         await story.shows(id in BROKEN ? `A promise is broken: ${BROKEN[id]}` : "Raft's promises were kept", '.verdict');
     }
+}
+
+async function seeTheVerdictSideways(visit) {
+    const story = await openStory(visit, 'a_split_brain');
+    await story.press('Run');
+    await assertOnScreen(story.place, '.picture', '.play', '.broken');
 }
 
 async function watchAStory(visit) {
@@ -76,7 +84,7 @@ async function interruptAStory(visit) {
     for (const [name, interrupt] of Object.entries({
         'Pause': () => story.press('Pause'),
         'a step': () => story.press('↓'),
-        'skipping': () => story.press('Skip to the end').then(() => story.shows('The 99 is lost', '.verdict')),
+        'skipping': () => story.press('Skip to the end').then(() => story.shows('The 99 of term 2 was not committed', '.verdict')),
         'typing': () => story.field.press('Space'),
         'closing': () => story.place.locator('> button').click(),
     })) {
@@ -155,7 +163,8 @@ async function loseACommandWithoutTyping(visit) {
     }
     await story.shows('node 1: t2 leader [4 t2 -] [5 t2 10]?', '.lines');
     await story.shows('node 1: t3 follower [4 t2 -] [5 t3 -]', '[aria-selected=true]');
-    await story.shows('node 3 leads term 3. The 10 is lost, which is allowed', '.verdict');
+    await story.shows('node 3 leads term 3', '.verdict');
+    await story.shows('The 10 of term 2 was not committed', '.verdict');
     assert.equal(await visit.page.evaluate(() => document.documentElement.scrollWidth), visit.screen.width, 'the page scrolls sideways');
     (await colourFaults(visit.page)).forEach(visit.tell);
 }
@@ -207,6 +216,7 @@ export const checks = ({ withStories }) => [
     ...withStories.map((path) => [path, SMALL_LAPTOP, runEveryStory]),
     [PAGE, moving(SHORT), watchAStory],
     [PAGE, moving(LAPTOP), interruptAStory],
+    [PAGE, { ...PHONE, width: 844, height: 390 }, seeTheVerdictSideways],
     [PAGE, NARROW, findTheBrokenPromise],
     ['index.html', SHORT, followALinkToAStory],
     [PAGE, SHORT, takeTheShortcut],

@@ -13,6 +13,7 @@ const upperCase = (text) => text.toUpperCase();
 const KEYBOARDS = [
     (line) => line.replace(/^[a-z]/, upperCase),
     (line) => line.replace(/\.([a-z])/g, (_, letter) => `. ${upperCase(letter)}`),
+    (line, pick) => line.replace('&ALL', pick(['&All', '&all'])).replace('Cluster::', 'cluster::'),
     (line) => line.replace('::', ': : '),
     (line) => line.replace(/;$/, ';. ').replace('let mut cluster ', 'let. Mut. Cluster. '),
     (line, pick) => line.replace(/"(.*?)"/g, pick(QUOTES)).replaceAll('-]', pick(['–]', '—]', '−]'])),

@@ -5,6 +5,7 @@ use raft_kernel::{Entry, Role};
 use crate::judge::Judge;
 use crate::view::{NodeView, command};
 
+/// The first remark says who leads.
 /// `accepted` has the entry of each command that a leader has taken from its client.
 pub(crate) fn remarks(judge: &Judge, accepted: &[Entry]) -> Vec<String> {
     let mut remarks = leaders(&judge.nodes);
@@ -22,7 +23,7 @@ fn leaders(nodes: &[NodeView]) -> Vec<String> {
     let mut remarks = vec![format!("In the end, node {id} leads term {term}.")];
     for (term, id) in leaders.filter(|it| it.0 < term) {
         remarks.push(format!(
-            "Node {id} has yet to hear that its term {term} is over."
+            "Node {id} has not heard that its term {term} is over."
         ));
     }
     remarks
@@ -33,17 +34,21 @@ fn dropped(judge: &Judge, accepted: &[Entry]) -> Option<String> {
         Some(committed) => committed != *entry,
         None => judge.nodes.iter().all(|it| it.lacks(entry)),
     };
-    let commands = accepted.iter().filter(is_dropped).filter_map(command);
-    Some(
-        match &commands.map(|it| it.to_string()).collect::<Vec<_>>()[..] {
-            [] => return None,
-            [one] => format!("The {one} is lost, which is allowed: it was never committed."),
-            [others @ .., last] => format!(
-                "The commands {} and {last} are lost, which is allowed: they were never committed.",
-                others.join(", ")
-            ),
-        },
-    )
+    // With its term, because a client may have sent the same command again.
+    let name = |entry: &Entry| Some(format!("{} of term {}", command(entry)?, entry.term));
+    let names: Vec<String> = accepted
+        .iter()
+        .filter(is_dropped)
+        .filter_map(name)
+        .collect();
+    let subject = match &names[..] {
+        [] => return None,
+        [one] => format!("The {one} was"),
+        [others @ .., last] => format!("The {} and the {last} were", others.join(", the ")),
+    };
+    Some(format!(
+        "{subject} not committed, and never will be, which is allowed."
+    ))
 }
 
 fn behind(nodes: &[NodeView]) -> Option<String> {
@@ -52,9 +57,9 @@ fn behind(nodes: &[NodeView]) -> Option<String> {
     Some(
         match &behind.map(|it| it.id.to_string()).collect::<Vec<_>>()[..] {
             [] => return None,
-            [one] => format!("Node {one} is only behind."),
+            [one] => format!("Node {one} is behind."),
             [others @ .., last] => {
-                format!("Nodes {} and {last} are only behind.", others.join(", "))
+                format!("Nodes {} and {last} are behind.", others.join(", "))
             }
         },
     )

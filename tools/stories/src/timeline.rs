@@ -5,7 +5,7 @@
 use std::cell::RefCell;
 
 use crossbeam_channel::Receiver;
-use raft_kernel::{Entry, Index, Message, Payload, Proposed};
+use raft_kernel::{Entry, Index, Message, MessageBody, Payload, Proposed};
 use serde::Serialize;
 use serde_json::{Value, json};
 
@@ -41,6 +41,18 @@ struct ClusterRecord {
     /// The messages that have not arrived, each with the first moment in which it could.
     in_flight: Vec<(usize, Message)>,
     accepted: Vec<Entry>,
+}
+
+impl ClusterRecord {
+    /// Whether a message still carries this entry. It can then outlive all its copies in logs.
+    fn may_arrive(&self, entry: &Entry) -> bool {
+        self.in_flight
+            .iter()
+            .any(|(_, message)| match &message.body {
+                MessageBody::AppendEntries { entries, .. } => entries.contains(entry),
+                _ => false,
+            })
+    }
 }
 
 #[derive(Default)]
@@ -160,13 +172,13 @@ impl Timeline {
                 violations.push(violation);
             }
         }
-        let ClusterRecord {
-            judge, accepted, ..
-        } = &self.cluster;
+        let judge = &self.cluster.judge;
+        let mut accepted = self.cluster.accepted.clone();
+        accepted.retain(|entry| !self.cluster.may_arrive(entry));
         let end = judge.nodes.iter().map(|it| it.last_index() + 1).max();
         json!({
             "moments": self.moments,
-            "remarks": if violations.is_empty() { remarks(judge, accepted) } else { Vec::new() },
+            "remarks": if violations.is_empty() { remarks(judge, &accepted) } else { Vec::new() },
             "violations": violations,
             "first_column": self.first_column.or(end),
         })

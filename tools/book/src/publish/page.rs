@@ -94,7 +94,7 @@ fn keep_options_whole(text: &str) -> String {
 }
 
 /// Gives predictions and asides about Rust their own titles. mdBook has only fixed ones.
-fn title_boxes(text: &str) -> String {
+pub(super) fn title_boxes(text: &str) -> String {
     text.replace("Tip</p>\n<p><strong>Predict.</strong> ", "Predict</p>\n<p>")
         .replace("Note</p>\n<p><strong>Rust.</strong> ", "Rust</p>\n<p>")
 }

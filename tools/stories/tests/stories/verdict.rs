@@ -64,36 +64,34 @@ fn what_the_pages_call_harmless_gets_only_a_remark() {
     let again = "cluster.time_out(3)?; cluster.talk(&[2, 3])?;";
     let heal = "cluster.tick(3)?; cluster.talk(&ALL)?;";
     for (id, old, new, remark) in [
-        ("a_lost_leader", "", "", "The 99 is lost"),
+        ("a_lost_leader", "", "", "The 99 of term 2 was not"),
         ("a_stale_candidate", "&[1, 2]", "&[1]", "node 3 leads"),
         ("a_split_brain", "&[1]", "&ALL", "node 2 leads"),
-        (
-            "two_majorities",
-            "1, 4",
-            "1, 2, 4",
-            "3 and 5 are only behind",
-        ),
-        ("a_quiet_day", "&ALL", "&[1, 2]", "3 is only behind"),
-        ("a_crashed_voter", "", again, "Node 1 has yet to hear"),
-        ("figure_8", "", heal, "The 10 is lost"),
+        ("two_majorities", "1, 4", "1, 2, 4", "3 and 5 are behind"),
+        ("a_quiet_day", "&ALL", "&[1, 2]", "3 is behind"),
+        ("a_crashed_voter", "", again, "Node 1 has not heard"),
+        ("figure_8", "", heal, "The 10 of term 2 was not"),
         (
             "a_busy_leader",
             "// The",
             "cluster.crash(1)?; //",
-            "1 is only behind",
+            "1 is behind",
         ),
-        (
-            "a_lost_write-with-the-bug",
-            crash,
-            in_time,
-            "3 is only behind",
-        ),
+        ("a_lost_write-with-the-bug", crash, in_time, "3 is behind"),
     ] {
         let answer = changed(id, old, new);
         assert_eq!(answer["violations"], json!([]), "{id}");
         let remarks = answer["remarks"].to_string();
         assert!(remarks.contains(remark), "{id}: {remarks}");
     }
+}
+
+#[test]
+fn a_command_that_survives_only_in_a_message_may_still_be_committed() {
+    let text = "cluster.stall_disks(&[1]); cluster.propose(1, 10)?; cluster.crash(1)?;";
+    let remarks = |text: &str| run("a_lost_write", text)["remarks"].to_string();
+    assert!(!remarks(text).contains("never"));
+    assert!(remarks(&format!("{text} cluster.talk(&[1])?;")).contains("never"));
 }
 
 #[test]

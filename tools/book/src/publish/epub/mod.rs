@@ -27,6 +27,7 @@ use simplecss::StyleSheet;
 use zip::write::SimpleFileOptions;
 use zip::{CompressionMethod, ZipWriter};
 
+use super::page::title_boxes;
 use super::{Book, description, listings};
 use crate::finding::{Finding, Problem};
 use package::Item;
@@ -57,7 +58,7 @@ pub(super) fn write(book: &Book<'_>) -> Result<Vec<Finding>> {
             address: book.address,
         };
         let mut found = |problem: Problem| findings.push(problem.at(&page.markdown, None));
-        match xhtml::from_html(&listings::mark(main), &page_context) {
+        match xhtml::from_html(&listings::mark(&title_boxes(main)), &page_context) {
             Ok(body) => {
                 for image in body.images.difference(&images) {
                     // The link check reports missing images.
