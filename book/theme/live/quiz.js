@@ -61,11 +61,6 @@ export async function open(place, { engine, folder }) {
 
     async function make(draw, what) {
         const [mine, pages] = [clear(), []];
-        if (phrase.value.trim() === "") {
-            status.replaceChildren(html("b", "no", "Enter a secret phrase first, such as five random words."));
-            phrase.focus();
-            return;
-        }
         const total = /^\s*\d{1,6}\s*$/.test(count.value) ? Number(count.value) : 0;
         /** Lets the browser paint. Returns whether the job is still wanted. */
         const report = (text, progress = {}) => new Promise((resolve) => {

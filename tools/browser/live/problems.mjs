@@ -69,6 +69,7 @@ async function warnOfAFragilePhrase(visit) {
     const field = visit.page.getByLabel('Secret phrase');
     await field.fill(' ');
     await quiz.press('Make the sheets');
+    await quiz.find('[role=status] .no').waitFor();
     await quiz.shows('Enter a secret phrase', '[role=status]');
     // Teachers have printed sheets from such phrases, so these two must stay apart.
     for (const [phrase, set] of [["Ada's class", '1-3808'], ['Ada’s class', '1-9858']]) {

@@ -160,7 +160,10 @@ impl Quiz {
     /// The caller normalises the phrase to NFKC: a browser has the tables for that already.
     pub fn new(phrase: &str, count: usize) -> Result<Self, String> {
         let phrase = phrase.trim_matches(|it: char| it.is_whitespace() || it == '\u{feff}');
-        if !(1..=MAX_PHRASE_BYTES).contains(&phrase.len()) {
+        if phrase.is_empty() {
+            return Err("Enter a secret phrase first, such as five random words.".to_owned());
+        }
+        if phrase.len() > MAX_PHRASE_BYTES {
             return Err(format!(
                 "Enter a phrase of at most {MAX_PHRASE_BYTES} bytes."
             ));
