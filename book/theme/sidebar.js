@@ -30,7 +30,7 @@
     }
 
     function currentSection() {
-        const shown = sections.filter(({ heading }) => heading.offsetParent);
+        const shown = sections.filter(({ heading }) => heading?.offsetParent);
         const isAtEnd = scrollY > 0 && scrollY + innerHeight >= document.documentElement.scrollHeight - 1;
         // The last headings cannot scroll up to the line.
         const reached = shown.filter(({ heading }) => isAtEnd || topOf(heading) <= READING_LINE);
