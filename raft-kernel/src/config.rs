@@ -90,6 +90,9 @@ pub struct Config {
     /// its oldest pending read to make room.
     pub max_pending_reads: usize,
     /// Whether a follower forwards proposals to its leader. Otherwise, it drops them.
+    ///
+    /// If the transport duplicates a [forwarded proposal](crate::MessageBody::Propose), it can
+    /// commit twice.
     pub forward_proposals: bool,
     /// Whether a leader refuses configuration changes that come too early: before the previous
     /// change has been applied, or before a joint configuration has been left. If this is `true`,
@@ -198,7 +201,8 @@ pub enum ReadMode {
     #[default]
     Safe,
     /// The leader relies on a lease, which needs no additional messages. This is correct only if
-    /// all nodes tick at the same rate. Requires `check_quorum`.
+    /// all nodes tick at the same rate, have the same `election_ticks`, and use this mode. The
+    /// engine cannot check that. Requires `check_quorum`.
     ///
     /// A lease starts with a round of heartbeats that a majority answers, and lasts for one tick
     /// less than `election_ticks`. A leader without a lease, for example after an election or

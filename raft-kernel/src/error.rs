@@ -10,7 +10,8 @@ use crate::{Index, NodeId};
 /// An error of the engine.
 ///
 /// After most errors, the node continues as if the call had not been made. A
-/// [fatal](Error::is_fatal) error stops the node.
+/// [fatal](Error::is_fatal) error stops the node. After [`Error::LostEntries`], the caller must
+/// stop it.
 #[derive(Debug)]
 #[non_exhaustive]
 pub enum Error {
@@ -39,7 +40,13 @@ pub enum Error {
     /// This node has lost entries after acknowledging them, and the leader has committed those
     /// entries.
     ///
-    /// The end of the log is missing from the node's storage. Replace the node.
+    /// The end of the log is missing from the node's storage. **The caller must stop the node**,
+    /// and the operator must replace it with one that has a new id. The engine does not stop by
+    /// itself: the node would still vote, and could help to elect a leader that lacks committed
+    /// entries.
+    ///
+    /// Act on the first report, and do not restart the node. Only a leader that remembers the
+    /// acknowledgement can reveal the loss, so the next election hides it.
     LostEntries {
         /// The leader's commit index.
         committed: Index,
@@ -68,6 +75,8 @@ pub enum Error {
 
 impl Error {
     /// Returns `true` if the node has stopped. To continue, create a new node from its storage.
+    ///
+    /// This is `false` for [`Error::LostEntries`], although the caller must stop the node then.
     pub fn is_fatal(&self) -> bool {
         matches!(
             self,

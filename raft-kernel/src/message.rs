@@ -10,8 +10,8 @@ use crate::{Index, NodeId, Term};
 
 /// A message from one node to another.
 ///
-/// The caller delivers messages between the nodes. Messages may be lost, delayed, duplicated and
-/// reordered.
+/// The caller delivers messages between the nodes. Messages may be lost, delayed and
+/// reordered. They may also be duplicated, except for [`MessageBody::Propose`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 pub struct Message {
@@ -98,6 +98,12 @@ pub enum MessageBody {
     /// The leader tells a follower to start an election immediately (dissertation, section 3.10).
     TimeoutNow,
     /// A follower forwards proposals to the leader.
+    ///
+    /// Deliver this message at most once, because the leader appends every copy. A command would
+    /// commit twice, and a late copy of a configuration change could bring back a removed voter.
+    /// If the transport can duplicate messages, turn off
+    /// [`forward_proposals`](crate::Config::forward_proposals), or have the state machine recognize
+    /// and skip repeated commands and changes.
     Propose {
         /// The payloads to append, in this order.
         payloads: Vec<Payload>,

@@ -182,7 +182,7 @@ impl<S: Storage> RawNode<S> {
     ///
     /// # Errors
     /// Unless the error [is fatal](Error::is_fatal), the message was ignored and the node
-    /// continues. Report [`Error::LostEntries`] to the operator.
+    /// continues. After [`Error::LostEntries`], the caller must stop the node.
     #[inline]
     pub fn step(&mut self, message: Message) -> Result<(), Error> {
         self.guarded(|raft| raft.check(&message))?;

@@ -81,7 +81,7 @@ impl Lease {
     const MAX_ROUNDS: usize = 64;
 
     /// Returns `true` if no other leader can have been elected, provided that all clocks run at the
-    /// same rate.
+    /// same rate, and all nodes have the same `election_ticks`.
     fn holds(&self, election_ticks: u32) -> bool {
         // The ticks of two nodes are not synchronized, so one tick is needed as a margin.
         let held = |start: u64| self.now.saturating_sub(start) + 1 < u64::from(election_ticks);
