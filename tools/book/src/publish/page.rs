@@ -145,6 +145,11 @@ pub(super) fn pattern(text: &str) -> Regex {
     Regex::new(text).expect("a constant pattern")
 }
 
+pub(super) fn without_tags(html: &str) -> String {
+    static TAG: LazyLock<Regex> = LazyLock::new(|| pattern("<[^>]*>"));
+    TAG.replace_all(html, "").into_owned()
+}
+
 /// Returns the replacements to make outside the page's content. Each replacement consists of a
 /// pattern from mdBook's template and the new HTML.
 fn changes(path: &Path, context: &PageContext<'_>) -> [(&'static Regex, String); 5] {

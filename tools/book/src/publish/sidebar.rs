@@ -10,7 +10,7 @@ use anyhow::{Result, ensure};
 use regex::{Captures, Regex};
 
 use super::description;
-use super::page::pattern;
+use super::page::{pattern, without_tags};
 
 /// The table of contents. Its titles and addresses are HTML.
 pub(super) struct Sidebar {
@@ -159,9 +159,4 @@ fn sections(page: &str) -> String {
         return items;
     }
     format!("<ul aria-label=\"On this page\">{items}</ul>")
-}
-
-fn without_tags(html: &str) -> String {
-    static TAG: LazyLock<Regex> = LazyLock::new(|| pattern("<[^>]*>"));
-    TAG.replace_all(html, "").into_owned()
 }

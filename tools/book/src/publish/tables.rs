@@ -7,7 +7,7 @@ use std::sync::LazyLock;
 
 use regex::{Captures, Regex};
 
-use super::page::pattern;
+use super::page::{pattern, without_tags};
 
 /// The characters of a table's text that fit on a screen of 360 pixels.
 const PHONE: usize = 41;
@@ -66,11 +66,7 @@ fn length(text: &str) -> usize {
 }
 
 fn columns(table: &str) -> Vec<Column> {
-    static TAG: LazyLock<Regex> = LazyLock::new(|| pattern("<[^>]*>"));
-    let text = |cell: Captures<'_>| {
-        TAG.replace_all(&cell[3].replace("<br>", " "), "")
-            .into_owned()
-    };
+    let text = |cell: Captures<'_>| without_tags(&cell[3].replace("<br>", " "));
     let (head, body) = table.split_once("</thead>").unwrap_or_default();
     let column = |heading| Column {
         heading,
