@@ -11,6 +11,8 @@ from fnmatch import fnmatchcase, translate
 from pathlib import Path
 from typing import Any
 
+from prose import without_prose
+
 LANES = {"lint", "interface", "labs", "cross", "test", "deploy", "kv", "teaching", "book"}
 WHEN = {"always", "asked", "changed"}
 SHARED = {".ci/common.sh", "tools/skip.sh"}
@@ -72,8 +74,8 @@ class Checkout:
         self._patterns: dict[str, set[str]] = {}
 
     def fingerprint(self, suite: Suite) -> str:
-        """Returns a hash of the suite's command and inputs, which is the same in every clone."""
-        files, crates = self.inputs(suite)
+        """Hashes the suite's command and inputs, then each of its `pages`, alike in every clone."""
+        files, crates, whole = self.inputs(suite)
         # A new member, dependency or alias must not make every suite run.
         manifest, config = self._toml("Cargo.toml"), self._toml(".cargo/config.toml")
         for key in ("members", "default-members", "dependencies"):
@@ -88,8 +90,15 @@ class Checkout:
         for name in sorted(files):
             path = self.root / name
             content, executable = path.read_bytes(), path.stat().st_mode & 0o100
+            content = content if name in whole else without_prose(name, content)
             digest.update(f"{name}\0{executable} {len(content)}\0".encode() + content)
-        return digest.hexdigest()[:20]
+        return "-".join([digest.hexdigest()[:20], *self.pages(suite).values()])
+
+    def pages(self, suite: Suite) -> dict[str, str]:
+        """Returns a hash of each page that the suite can check separately."""
+        patterns = [word[5:] for word in suite.inputs.split() if word.startswith("each:")]
+        names = sorted({name for it in patterns for name in self._matches(it)})
+        return {it: hashlib.sha256((self.root / it).read_bytes()).hexdigest()[:10] for it in names}
 
     def unclaimed(self) -> list[str]:
         """Returns the tracked files that are no suite's input."""
@@ -98,28 +107,32 @@ class Checkout:
             left -= self.inputs(suite, only_claimed=True)[0]
         return sorted(left)
 
-    def inputs(self, suite: Suite, only_claimed: bool = False) -> tuple[set[str], set[str]]:
-        """Returns the suite's files, and its crates as `name version features`."""
-        files = SHARED | (self.files & set(re.findall(r"[\w./-]+", suite.run)))
-        crates: set[str] = set()
+    def inputs(self, suite: Suite, only_claimed: bool = False) -> tuple[set[str], ...]:
+        """Returns the files, the crates as `name version features`, and the files read whole."""
+        whole = SHARED | (self.files & set(re.findall(r"[\w./-]+", suite.run)))
+        files, crates, compiled, unused = (set[str]() for _ in range(4))
+        by_kind = {"": whole, "code": files, "each": files, "not": unused}
         words = suite.inputs.split()
         for word in words:
-            kind, _, pattern = word.partition(":")
+            kind, _, pattern = word.rpartition(":")
             if word[0] == "@" and word[1:] in self.sets:
                 words += set(self.sets[word[1:]].split()) - set(words)
             elif kind in ("crate", "tests"):
                 crates |= self._graph(word)
                 for name in self.packages.keys() & {it.split()[0] for it in self._graph(word)}:
-                    files |= self._sources(name, kind == "tests" and fnmatchcase(name, pattern))
+                    is_tested = kind == "tests" and fnmatchcase(name, pattern)
+                    (files if is_tested else compiled).update(self._sources(name, is_tested))
                     words += set(self.sets.get(name, "").split()) - set(words)
-            elif not self._matches(word):
+            elif kind not in by_kind or not self._matches(pattern):
                 raise InputError(f"the input `{word}` of the suite {suite.name} matches nothing")
             elif not (only_claimed and word[0] == "*"):
-                files |= self._matches(word)
-        new = files
-        while new := {found for name in new for found in self._included(name)} - files:
-            files |= new
-        return files, crates
+                by_kind[kind] |= self._matches(pattern)
+        new = files = files | whole | (compiled - unused)
+        while new:
+            for name in new:
+                whole |= self._included(name) - (unused if name.endswith(".rs") else set())
+            new, files = whole - files, files | whole
+        return files, crates, whole
 
     def _graph(self, word: str) -> set[str]:
         if word not in self._graphs:

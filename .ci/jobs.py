@@ -24,7 +24,7 @@ NICENESS = {"test": 0, "deploy": 0, "kv": 0, "teaching": 5, "book": 5}
 def read_record() -> dict[str, str]:
     """Returns each suite's fingerprint. Ignores other lines, such as those of a merge conflict."""
     text = RECORD.read_text(errors="replace") if RECORD.exists() else ""
-    return dict(re.findall(r"(?m)^([\w-]+) ([0-9a-f]+)$", text))
+    return dict(re.findall(r"(?m)^([\w-]+) ([0-9a-f-]+)$", text))
 
 
 def record(name: str, fingerprint: str, passed: bool) -> None:
@@ -41,14 +41,26 @@ def record(name: str, fingerprint: str, passed: bool) -> None:
         RECORD.write_text(f"# Written by .ci/run: each suite's inputs at its last pass.\n{lines}")
 
 
+def changed_pages(checkout: Checkout, suite: Suite) -> list[str]:
+    """Returns the pages that differ from the last pass, or none if any other input does too."""
+    shared, *hashes = read_record().get(suite.name, "").split("-")
+    pages = checkout.pages(suite)
+    if len(hashes) != len(pages) or shared != checkout.fingerprint(suite).split("-")[0]:
+        return []
+    return [name for name, old in zip(pages, hashes, strict=True) if pages[name] != old]
+
+
 class Job:
     """A suite that has been started."""
 
-    def __init__(self, suite: Suite, niceness: int) -> None:
+    def __init__(self, suite: Suite, niceness: int, is_partial: bool) -> None:
         self.suite, self.log = suite, LOGS / f"{suite.name}.log"
         self.before = self.inputs()
         self.start, self.seconds, self.shown, self.result = time.monotonic(), 0, 0, "FAILED"
-        env = {**os.environ, "CI_SUITE": suite.name}
+        env = {**os.environ, "CI_SUITE": suite.name, "CI_PAGES": ""}
+        # More may have changed since the plan was made.
+        with suppress(InputError, OSError):
+            env["CI_PAGES"] = " ".join(changed_pages(Checkout(), suite)) if is_partial else ""
         if suite.lane not in NICENESS:
             # Cargo locks its target directory, so sharing one would block the other lanes.
             env["CARGO_TARGET_DIR"] = os.path.abspath("target/background")
@@ -95,7 +107,7 @@ class Job:
         print(f"== {self.suite.name}: {self.result}")
 
 
-def run(suites: list[Suite]) -> list[Job]:
+def run(suites: list[Suite], partial: set[Suite]) -> list[Job]:
     """Runs all of the suites, even if one fails, and shows the output of the least nice one."""
     LOGS.mkdir(parents=True, exist_ok=True)
     for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
@@ -113,7 +125,7 @@ def run(suites: list[Suite]) -> list[Job]:
                 must_wait = suite.lane == "book" and suite.when != "always" and "test" in unfinished
                 if niceness not in running and not must_wait:
                     waiting.remove(suite)
-                    running[niceness] = Job(suite, niceness)
+                    running[niceness] = Job(suite, niceness, suite in partial)
             time.sleep(0.2)
             running[min(running)].show()
             for niceness, job in list(running.items()):

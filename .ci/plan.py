@@ -12,7 +12,7 @@ Lanes:
   teaching   the exercises, the course, their tools, and a copy for a class without a network
   book       the book's listings, links, program output and steps, and its pages in a browser
 
-CONTRIBUTING.md says which tools it needs and installs. CI_SEED=TEXT tries other seeds, and records
+.ci/README.md says which tools it needs and installs. CI_SEED=TEXT tries other seeds, and records
 nothing. Exits with 0 if all checks pass, with 1 if one fails, and with 2 if the command line is
 wrong. If an installation fails, it exits with the code of that command."""
 
@@ -25,6 +25,8 @@ from pathlib import Path
 
 import jobs
 from inputs import Checkout, InputError, Suite, output
+
+PARTIAL = "only for the prose of "
 
 
 def fingerprints_at(commit: str) -> dict[str, str]:
@@ -62,6 +64,8 @@ def decide(
         return differs, f"its inputs {'differ from' if differs else 'are'} those of {options.since}"
     if options.all or os.environ.get("GITHUB_ACTIONS") or os.environ.get("CI_SEED"):
         return True, "this run ignores .ci/passed"
+    if checkout.pages(suite) and (pages := jobs.changed_pages(checkout, suite)):
+        return True, PARTIAL + ", ".join(pages)
     differs = known.get(suite.name) != checkout.fingerprint(suite)
     return differs, f"it has {'not ' if differs else ''}passed with these inputs"
 
@@ -94,6 +98,7 @@ def main() -> int:
 
     plan = {suite: decide(checkout, suite, options, known) for suite in checkout.suites}
     due = [suite for suite, (runs, _) in plan.items() if runs]
+    partial = {suite for suite in due if plan[suite][1].startswith(PARTIAL)}
     lanes = dict.fromkeys(suite.lane for suite in due)
     if options.list:
         sys.stdout.writelines(f"{lane}\n" for lane in lanes)
@@ -106,7 +111,7 @@ def main() -> int:
         subprocess.call([".ci/install", *lanes])
         # This takes seconds, and no suite should test a program that is out of date.
         or min(subprocess.call(["cargo", "sync-chapters", "--check"]), 1)
-        or jobs.report(jobs.run(due), left_out=len(plan) - len(due))
+        or jobs.report(jobs.run(due, partial), left_out=len(plan) - len(due))
     )
 
 

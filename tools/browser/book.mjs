@@ -50,6 +50,15 @@ export const PARTS = {
 /** The part that has this page. A check of the whole site has no page, and belongs to the rest. */
 export const partOf = (page = '') => Object.keys(PARTS).find((part) => PARTS[part].test(page));
 
+/** Whether a job for `page`, which may be a folder, opens one of the `changed` pages. */
+export const opensAny = (page, changed) => changed.some((name) => (
+    name.startsWith(page) || (page === 'index.html' && name === 'introduction.html')
+));
+
+/** These checks of live clusters follow a link to another page, so they check the whole site. */
+const LEAVES_ITS_PAGE = /, (followALinkToAStory|openAReleasedLink|copyALink)$|safety\.html, openReleasedLinks$/;
+
+/** A job with a page must open no other: CI does not repeat it when another page changes. */
 const forPage = (page, job) => Object.assign(job, { page });
 
 /**
@@ -93,10 +102,10 @@ export function jobs(folder, address, wanted, found, loaded, only = []) {
         list.push(({ browser }) => search.checkResults(browser, address, desk, found));
     }
     if (wanted === '' || wanted === 'tour') {
-        list.push(...tour.jobs(address, all, found).map((job) => forPage('tour/', job)));
+        list.push(...tour.jobs(address, all, found));
     }
     if (wanted === '' || wanted === 'course') {
-        list.push(...languages.jobs(folder, address, found));
+        list.push(...languages.jobs(folder, address, found).map((job) => forPage('course/', job)));
     }
     if (wanted === '' || wanted === 'index') {
         list.push(...place.jobs(folder, address, found));
@@ -105,6 +114,7 @@ export function jobs(folder, address, wanted, found, loaded, only = []) {
         list.push(...typesetting.jobs(address, found).map((job) => forPage(typesetting.PAGE, job)));
     }
     list.push(...tables.jobs(address, all, found));
-    list.push(...live.jobs(folder, address, all, names, found));
+    list.push(...live.jobs(folder, address, all, names, found)
+        .map((job) => (LEAVES_ITS_PAGE.test(job.title) ? forPage(undefined, job) : job)));
     return { list, ofPages: [...each, ...unscripted], names, diagrams };
 }

@@ -6,6 +6,8 @@
 //     npm run check -- --only a.html      the whole site's checks, and this page (can be repeated)
 //     npm run check -- --shard 2/4        the pages, and the second of every four other checks
 //     npm run check -- --part labs        one of the parts: chapters, labs, tour or rest
+//     npm run check -- --changed a.html   what a full run checks on this page (can be repeated);
+//                                         with --part rest, the whole site's checks too
 //     npm run check -- --site FOLDER      the site in FOLDER
 //
 // Exits with 0 if there are no findings, 1 if there are any, and 2 if the checks cannot run.
@@ -15,7 +17,7 @@ import { availableParallelism } from 'node:os';
 import { join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
-import { PARTS, jobs, partOf } from './book.mjs';
+import { PARTS, jobs, opensAny, partOf } from './book.mjs';
 import { MOST_BYTES } from './checks/page.mjs';
 import { launch } from './chromium.mjs';
 import { Findings } from './findings.mjs';
@@ -29,6 +31,7 @@ function options() {
         options: {
             page: { type: 'string', default: '' },
             only: { type: 'string', multiple: true, default: [] },
+            changed: { type: 'string', multiple: true },
             part: { type: 'string' },
             shard: { type: 'string', default: '1/1' },
             site: { type: 'string', default: join(HERE, '../../target/book') },
@@ -42,11 +45,11 @@ function options() {
     if (!(shard >= 1 && shard <= shards)) {
         throw new Error(`--shard needs a fraction such as 2/4, not "${values.shard}"`);
     }
-    const { part } = values;
+    const { part, changed } = values;
     if (part !== undefined && !Object.hasOwn(PARTS, part)) {
         throw new Error(`--part needs one of ${Object.keys(PARTS).join(', ')}, not "${part}"`);
     }
-    return { folder, wanted: values.page, only: values.only, part, shard, shards };
+    return { folder, wanted: values.page, only: values.only, changed, part, shard, shards };
 }
 
 /** Runs the jobs concurrently, with one worker per CPU. */
@@ -62,13 +65,15 @@ async function work(list, browser) {
 }
 
 async function main() {
-    const { folder, wanted, only, part, shard, shards } = options();
+    const { folder, wanted, only, changed, part, shard, shards } = options();
     const isInPart = (page) => part === undefined || partOf(page) === part;
+    const isAffected = (page) => !changed || (page ? opensAny(page, changed) : part === 'rest');
+    const isChecked = (page) => isInPart(page) && isAffected(page);
     const browser = await launch();
     const server = await serve(folder);
     try {
         const findings = new Findings();
-        let largest = { bytes: 0 };
+        let largest = { name: 'no page', bytes: 0 };
         const started = performance.now();
         const { list, ofPages, names, diagrams } = jobs(
             folder,
@@ -85,13 +90,17 @@ async function main() {
         if (!names.some(isInPart)) {
             throw new Error(`no page${part ? ` of the part ${part}` : ''} has "${wanted}" in its name`);
         }
+        const unknown = changed?.find((name) => !names.includes(name));
+        if (unknown !== undefined) {
+            throw new Error(`the book has no page "${unknown}"`);
+        }
         const isDue = (job, index) => ofPages.includes(job) || index % shards === shard - 1;
-        await work(list.filter(isDue).filter((job) => isInPart(job.page)), browser);
+        await work(list.filter(isDue).filter((job) => isChecked(job.page)), browser);
         const seconds = Math.round((performance.now() - started) / 1000);
         findings.lines().forEach((line) => console.error(line));
         const kib = (bytes) => `${Math.ceil(bytes / 1024)} KiB`;
         console.log(
-            `${names.filter(isInPart).length} pages in ${COUNT} views, ${diagrams.filter(isInPart).length} of them with `
+            `${names.filter(isChecked).length} pages in ${COUNT} views, ${diagrams.filter(isChecked).length} of them with `
             + `diagrams, in ${seconds} s. Largest initial load, excluding fonts and live clusters: `
             + `${kib(largest.bytes)} of ${kib(MOST_BYTES)} (${largest.name}).`,
         );

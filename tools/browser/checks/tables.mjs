@@ -39,4 +39,4 @@ async function check(browser, address, name, found) {
 
 export const jobs = (address, names, found) => names
     .filter((name) => name.startsWith('reference/'))
-    .map((name) => ({ browser }) => check(browser, address, name, found));
+    .map((name) => Object.assign(({ browser }) => check(browser, address, name, found), { page: name }));

@@ -7,6 +7,7 @@ import { close, nameOf, open } from '../views.mjs';
 
 const VIEW = { width: 1920, theme: 'light' };
 const QUESTIONS = 'tour/questions.html';
+const HANDOUT = 'course/raft-on-one-page.html';
 
 async function predictions(page, address, names) {
     for (const name of names) {
@@ -96,7 +97,7 @@ async function lecture(page, address, names, tell) {
 }
 
 async function handout(page, address) {
-    await page.goto(`${address}course/raft-on-one-page.html`);
+    await page.goto(address + HANDOUT);
     const margin = { top: '12mm', right: '12mm', bottom: '12mm', left: '12mm' };
     for (const format of ['A4', 'Letter']) {
         const pdf = await page.pdf({ format, margin });
@@ -108,7 +109,7 @@ async function handout(page, address) {
 /** The jobs for the tour. `all` lists pages in the book's order, including all of the tour's. */
 export function jobs(address, all, found) {
     const names = all.filter((name) => name.startsWith('tour/') && name !== QUESTIONS);
-    return [lecture, predictions, openings, handout].map((check) => async ({ browser }) => {
+    return [lecture, predictions, openings, handout].map((check) => Object.assign(async ({ browser }) => {
         const context = await open(browser, VIEW, { viewport: { width: VIEW.width, height: 1080 } });
         const tell = (error) => (
             found(`the tour's ${check.name}`, nameOf(VIEW), error.message.split('\n')[0])
@@ -122,5 +123,5 @@ export function jobs(address, all, found) {
         } finally {
             close(context);
         }
-    });
+    }, { page: check === handout ? HANDOUT : 'tour/' }));
 }
