@@ -12,6 +12,7 @@ mod network;
 
 mod allocations;
 mod bad_input;
+mod caller_duties;
 mod commit_messages;
 mod conformance;
 mod dissertation_3_10_transfer;

@@ -14,7 +14,7 @@
 //! | 5 | A node sends a vote or an append response, crashes before its write, and forgets what it promised. | `paper_5_1_terms::no_promise_is_sent_before_its_term_is_durable`, `paper_5_2_election::a_candidate_becomes_the_leader_only_after_its_own_vote_is_stored`, `paper_5_2_election::a_vote_request_mentions_only_stored_entries` |
 //! | 6 | The term of a compacted entry is assumed to be 0, so a slow follower is asked about an entry that does not exist. | `traps::a_compacted_entry_has_no_term` |
 //! | 7 | A heartbeat makes a follower commit entries that differ from the leader's. | `paper_5_3_replication::a_heartbeat_commits_only_entries_that_the_follower_is_known_to_have` |
-//! | 8 | A node whose disk lost the end of its log crashes at the leader's first message, after every restart. | `traps::a_node_that_lost_committed_entries_can_be_replaced_while_it_runs` |
+//! | 8 | A node whose disk lost the end of its log panics at the leader's first message, instead of telling its caller what is wrong. | `traps::a_node_that_lost_committed_entries_reports_it_and_can_be_replaced` |
 //! | 9 | An entry that exceeds a size limit is never sent, stored or applied. | `paper_5_3_replication::no_size_limit_stops_replication` |
 //! | 10 | A node does not start because it has applied more entries than its stored commit index says. | `paper_5_4_safety::a_node_starts_if_its_state_machine_is_ahead_of_the_stored_commit_index`, `paper_5_4_safety::a_node_starts_if_the_stored_commit_index_is_beyond_its_log` |
 //! | 11 | A late rejection makes a leader resend entries that were acknowledged long ago. | `paper_5_3_replication::a_late_rejection_does_not_move_next_back`, `traps::a_rejection_of_an_earlier_probe_is_ignored`, `traps::a_rejection_of_acknowledged_entries_is_ignored` |
@@ -123,10 +123,10 @@ fn a_rejection_of_acknowledged_entries_is_ignored() {
 }
 
 /// trap 8: the guard is the error from `RaftLog::commit_to`, which is not fatal. The node reports
-/// the lost entries each time the leader tells it to commit them. It can be restarted, and it can
-/// be replaced by a new member while it runs.
+/// the lost entries each time the leader tells it to commit them. Its caller must stop it at the
+/// first report; `caller_duties.rs` shows why.
 #[test]
-fn a_node_that_lost_committed_entries_can_be_replaced_while_it_runs() {
+fn a_node_that_lost_committed_entries_reports_it_and_can_be_replaced() {
     let mut network = Network::of(3);
     network.elect(1);
     for text in ["a", "b"] {
@@ -160,6 +160,7 @@ fn a_node_that_lost_committed_entries_can_be_replaced_while_it_runs() {
         };
         assert!(reports.iter().all(is_report), "{reports:?}");
     }
+    network.crash(3);
     network.add(plain(4));
     network.change(1, ConfChange::single(Change::Remove(3)));
     network.change(1, ConfChange::single(Change::AddVoter(4)));
