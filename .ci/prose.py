@@ -3,6 +3,7 @@
 import re
 import tomllib
 from contextlib import suppress
+from functools import cache
 
 # The blank line before a fence decides whether it is part of an HTML block.
 FENCE = r"(?:^[ >]*\n)?^([ >]{0,3})(`{3,})[^`\n]*\n(?:(?!.*\2).*\n)*\1\2$"
@@ -20,6 +21,7 @@ CODE = [
 UNCLEAR = r"```|~~~|\{\{(?!#run )[^}]*\n"
 
 
+@cache
 def without_prose(name: str, content: bytes) -> bytes:
     """Returns a page's code, a task without its hints' wording, or nothing of a README."""
     with suppress(ValueError, KeyError):
