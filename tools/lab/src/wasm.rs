@@ -59,9 +59,11 @@ fn compile(compiler: &Compiler, workshop: &Workshop, what: &Path) -> Result<Path
     let mut command = compiler.command(&workshop.copy(), &folder);
     command
         .current_dir(workshop.root())
-        // The playground's profile inherits `incremental` from the simulators' profile, but it also
-        // enables `lto`, which is incompatible with incremental builds.
-        .env("CARGO_INCREMENTAL", "0");
+        // A lab changes a few lines of the engine, so most of the previous lab's build can be
+        // reused, but only without `lto`. That makes a module a few percent larger.
+        .env("CARGO_INCREMENTAL", "1")
+        .env("CARGO_PROFILE_PLAYGROUND_LTO", "off")
+        .env("CARGO_PROFILE_PLAYGROUND_CODEGEN_UNITS", "256");
     let ended = process::run(&mut command, Patience::default())?;
     if !ended.status.is_some_and(|status| status.success()) {
         return Err(Failure::Failed(format!(
