@@ -41,8 +41,8 @@ class Runner {
         const copyLink = copyButton("Copy link", () => addressOf(encodeStory(this.id, this.editor.text)));
         const actions = html("div", "actions", this.runButton, this.undo, this.reset, copyLink);
         this.element = html("div", { class: "cluster", role: "group", tabindex: -1, "aria-label": `The story ${this.id}` },
-            html("div", "questions", ...place.dataset.questions.split("\n").map(question)),
             html("div", "source", this.#shared, this.editor.element, actions, this.palette.element),
+            html("div", "questions", ...place.dataset.questions.split("\n").map(question)),
             this.playback.element,
             html("div", "tools",
                 html("p", {}, "This runs the program as it is at this point. Only its verbs, their assertions and comments are understood."),

@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { colourFaults } from '../checks/accessibility.mjs';
+import { openStory } from './runner.mjs';
 import { LAPTOP, NARROW, PHONE } from './screens.mjs';
 import { tidyDamagedStories } from './tidy.mjs';
 
@@ -9,13 +10,10 @@ const PAGE = '05-three-nodes.html';
 const STORY = `let mut cluster = Cluster::led_by_node_1()?;
 assert_eq!(cluster.describe(1)?, "t2 leader [4 t2 -]");`;
 
-async function openEditor({ page }) {
-    const place = page.locator('[data-story="my_story"]');
-    await place.locator('> button').evaluate((it) => it.ariaExpanded === 'true' || it.click());
-    const editor = place.locator('.editor');
-    const field = editor.locator('textarea');
+async function openEditor(visit) {
+    const { place, field } = await openStory(visit, 'my_story');
     await field.fill('');
-    return { editor, field, run: () => field.press('Control+Enter') };
+    return { editor: place.locator('.editor'), field, run: () => field.press('Control+Enter') };
 }
 
 async function typeOnAPhone(visit) {

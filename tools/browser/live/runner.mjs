@@ -19,7 +19,7 @@ const BROKEN = {
     'a_lost_write-with-the-bug': 'a committed entry is lost',
 };
 
-async function openStory({ page, screen }, id) {
+export async function openStory({ page, screen }, id) {
     const place = page.locator(`[data-story="${id}"]`);
     await place.locator('> button').evaluate((it) => it.ariaExpanded === 'true' || (it.focus(), it.click()));
     await place.locator('.result .verdict p').first().waitFor();
@@ -121,6 +121,8 @@ async function followALinkToAStory({ page }) {
     sendFonts();
     await page.evaluate(() => document.fonts.ready);
     await assertOnScreen(page.locator('.runner'), '.editor', '.main');
+    const [editor, questions] = await Promise.all(['.editor', '.questions'].map((it) => page.locator(`.runner ${it}`).boundingBox()));
+    assert.ok(editor.y < questions.y, 'the questions come before the lines that they ask about');
 }
 
 async function takeTheShortcut({ page }) {
@@ -137,7 +139,7 @@ async function electAnotherNode(visit) {
     await story.shows('Guess how it ends', '.verdict');
     assert.equal(await story.find('.printed:visible').count(), 0, 'a folded prediction is given away');
 
-    for (const key of ['Tab', 'Tab', 'Tab', 'Control+Home', 'ArrowDown', 'End', ...Array(3).fill('ArrowLeft'), 'Backspace', '3', 'End', ...'//s?', 'Control+Enter']) {
+    for (const key of ['Tab', 'Control+Home', 'ArrowDown', 'End', ...Array(3).fill('ArrowLeft'), 'Backspace', '3', 'End', ...'//s?', 'Control+Enter']) {
         await page.keyboard.press(key);
     }
     assert.equal(await story.nodes('leader'), 'n3', 'typing does not change the story');
