@@ -127,6 +127,23 @@ fn check_that_entries_are_stored_before_advance() {
     );
 }
 
+fn check_work_for_many_turns() {
+    let (mut config, storage) = (config(1), MemoryStorage::new());
+    config.max_applying_bytes = 1;
+    let mut raft = RawNode::new(&config, storage.clone()).expect("a new node");
+    raft.bootstrap([(NODE, "")]).expect("a new cluster");
+    elect(&mut raft, &storage);
+    for _ in 0..1200 {
+        raft.propose(vec![10]).expect("a proposal");
+    }
+    // An answer may guard against an endless loop, as long as it does not report success.
+    assert!(
+        lead(&mut raft, &storage, MAX_TICKS).is_err() || !raft.has_ready(),
+        "The leader had many entries, and applied only one in each turn. lead() returned Ok with \
+         work left. No fixed number of turns is enough: go on until has_ready() is false."
+    );
+}
+
 #[test]
 fn a_single_node_leads_after_its_election_timeout() {
     for seed in 1..=20 {
@@ -173,6 +190,7 @@ fn no_work_is_left_when_lead_returns() {
          {outcome:?}. Now has_ready() is {has_ready}, and the stored log ends at {last}. No work \
          may be left."
     );
+    check_work_for_many_turns();
 }
 
 #[test]

@@ -148,6 +148,24 @@ async fn finds_the_leader(nodes: Vec<SocketAddr>, case: &str) -> Verdict {
     }
 }
 
+/// The election is as long as a claim's time limit allows for a client that doubles its pauses.
+async fn outlasts_an_election() -> Verdict {
+    let [election, retry_for] = [2, 6].map(Duration::from_secs);
+    let script = Script::new(move |_, arrivals| {
+        // A client without pauses would run out of ports.
+        let is_over = arrivals[0].elapsed() >= election || arrivals.len() > 1200;
+        Some(if is_over { done() } else { retry() })
+    });
+    match ask_any(&[script.node().await], Request::Add(5), retry_for).await {
+        Outcome::Done(_) => Ok(()),
+        other => Err(format!(
+            "An election takes up to {election:?}, and `retry_for` is {retry_for:?}. Your outcome \
+             is {}. Keep asking until the time is up, however many attempts that takes.",
+            describe(&other)
+        )),
+    }
+}
+
 /// Asks a node that gives only `response`, until it has had more than `allowed` requests after the
 /// deadline. Counting requests, unlike measuring time, gives the same verdict on a busy machine.
 async fn meets_the_deadline(
@@ -308,6 +326,7 @@ async fn a_refusal_and_the_deadline_end_the_request() {
             20,
             "Every response is a redirect."
         ),
+        outlasts_an_election(),
     );
     assert_all(verdicts.into());
 

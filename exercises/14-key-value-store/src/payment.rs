@@ -1,11 +1,15 @@
 //! Write: a payment between two keys of your store.
 //!
 //! The tests use code from our demos in `demos/`, not your crate.
+//! Their store has tuples where the chapter's has named fields: a write is
+//! `Operation::Put(key, value)`, and a comparison is `(key, mod_revision)` instead of a `Compare`.
+//! It has no compaction.
 //!
 //! Each account is a key, and its value is the balance. `run` applies one of the store's
 //! transactions. Between any two calls, another program may change the accounts, or yours may be
 //! killed. No balance may become negative, no change may be lost, and the sum of the balances must
-//! always stay the same.
+//! always stay the same. If there is enough money, the payment must succeed, however often the
+//! accounts change.
 
 use ch14_key_value_store::small::{KeyValue, Keys, Operation, Outcome, Txn};
 

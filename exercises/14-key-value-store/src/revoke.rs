@@ -1,6 +1,9 @@
 //! Extend: add leases to the small store.
 //!
 //! The tests use code from our demos in `demos/`, not your crate.
+//! Their store has tuples where the chapter's has named fields: a write is
+//! `Operation::Put(key, value)`, and a comparison is `(key, mod_revision)` instead of a `Compare`.
+//! It has no compaction, so `range` returns an `Option` instead of a `Result`.
 //!
 //! `LeasedStore` wraps the demo's small store, and is a state machine itself, so a `Node` can
 //! replicate it. These are the rules:

@@ -1,8 +1,16 @@
 //! Runs the student's payment on the page's store, while another program changes the accounts.
 
+use std::time::{Duration, Instant};
+use std::{panic, thread};
+
 use ch14_key_value_store::small::{KeyValue, Keys, Operation, Store, Txn};
 use ex14_key_value_store::payment::pay;
 use raft_node::StateMachine;
+
+/// More conflicts than a plausible limit on the attempts allows.
+const CONFLICTS: usize = 12_000;
+/// The conflicts also end after this time, because a right answer may pause between its attempts.
+const CONTENTION: Duration = Duration::from_millis(1500);
 
 type Balances = [(&'static str, i64)];
 
@@ -22,6 +30,12 @@ fn balances(store: &Store) -> Vec<i64> {
     accounts.iter().map(balance).collect()
 }
 
+fn writes(txn: &Txn) -> bool {
+    txn.success
+        .iter()
+        .any(|it| matches!(it, Operation::Put(..)))
+}
+
 fn count_call(calls: &mut i64) {
     *calls += 1;
     assert!(
@@ -38,11 +52,7 @@ fn check(meanwhile: &Balances, expected: (bool, [i64; 3]), why: &str) {
     let (mut pending, mut calls) = (meanwhile, 0);
     let mut run = |txn: Txn| {
         count_call(&mut calls);
-        if txn
-            .success
-            .iter()
-            .any(|it| matches!(it, Operation::Put(..)))
-        {
+        if writes(&txn) {
             set(&mut store, std::mem::take(&mut pending));
         }
         let outcome = store.apply(txn);
@@ -93,6 +103,40 @@ fn check_busy_account(name: &'static str, position: usize) {
     }
 }
 
+/// Ann pays 3 to Bob. For a long time, her balance changes just before every write.
+fn check_many_conflicts() {
+    let mut store = Store::default();
+    set(&mut store, &[("Ann", 10), ("Bob", 10), ("Eve", 10)]);
+    let mut changes = [11, 10].into_iter().cycle().take(CONFLICTS);
+    let (began, mut ann, mut calls) = (Instant::now(), 10, 0);
+    let mut run = |txn: Txn| {
+        count_call(&mut calls);
+        if writes(&txn)
+            && began.elapsed() < CONTENTION
+            && let Some(next) = changes.next()
+        {
+            (ann, calls) = (next, 0);
+            set(&mut store, &[("Ann", ann), ("Eve", 20 - ann)]);
+        }
+        store.apply(txn)
+    };
+    let has_paid: bool = pay(&mut run, "Ann", "Bob", 3);
+    assert!(
+        has_paid && balances(&store) == [ann - 3, 13, 20 - ann],
+        "Ann pays 3 to Bob. Her balance changes many times, but is never below 10. You return \
+         {has_paid}, and the balances are not those after one payment. A conflict does not mean \
+         that she lacks the money. Compare every time, and do not limit the attempts."
+    );
+}
+
+/// A right answer may retry by calling itself.
+fn with_large_stack(check: fn()) {
+    let thread = thread::Builder::new().stack_size(128 << 20).spawn(check);
+    if let Err(failure) = thread.expect("a thread").join() {
+        panic::resume_unwind(failure);
+    }
+}
+
 #[test]
 fn the_money_moves_in_one_step() {
     check(
@@ -107,6 +151,7 @@ fn a_change_of_the_payer_is_not_lost() {
     let why = "Ann also paid 5 to Eve after your read. Detect that, and try again.";
     check(&[("Ann", 5), ("Eve", 15)], (true, [2, 13, 15]), why);
     check_busy_account("Ann", 0);
+    with_large_stack(check_many_conflicts);
 }
 
 #[test]

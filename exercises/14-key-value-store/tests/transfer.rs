@@ -1,13 +1,20 @@
 //! Runs the student's transfer while another program changes the accounts.
 
+use std::time::{Duration, Instant};
+use std::{panic, thread};
+
 use ch14_key_value_store::Store;
 use ch14_key_value_store::api::{
     Answer, Command, Error, KeyValue, Keys, Operation, Put, Range, Txn,
 };
 use ex14_key_value_store::transfer::{Client, transfer};
 
-/// More calls than a correct solution ever needs.
+/// More calls than a correct solution needs after a conflict.
 const MAX_CALLS: usize = 50;
+/// More conflicts than a plausible limit on the attempts allows.
+const CONFLICTS: usize = 1200;
+/// The conflicts also end after this time, because a right answer may pause between its attempts.
+const CONTENTION: Duration = Duration::from_millis(1500);
 
 /// A store with the accounts of Ann, Bob and Eve, who have 30 in total.
 struct Bank {
@@ -109,6 +116,50 @@ impl Client for Bank {
     }
 }
 
+/// A bank in which, for a long time, Ann's balance changes just before every transaction.
+struct BusyBank {
+    bank: Bank,
+    began: Instant,
+    conflicts: usize,
+}
+
+impl Client for BusyBank {
+    fn get(&mut self, account: &str) -> KeyValue {
+        self.bank.get(account)
+    }
+
+    fn txn(&mut self, txn: Txn) -> bool {
+        if self.conflicts < CONFLICTS && self.began.elapsed() < CONTENTION {
+            let ann = [11, 10][self.conflicts % 2];
+            self.bank.meanwhile = vec![("Ann", ann), ("Eve", 20 - ann)];
+            self.bank.calls = 0;
+            self.conflicts += 1;
+        }
+        self.bank.txn(txn)
+    }
+}
+
+fn check_many_conflicts() {
+    let mut busy = BusyBank {
+        bank: Bank::new(&[]),
+        began: Instant::now(),
+        conflicts: 0,
+    };
+    assert!(
+        transfer(&mut busy, "Ann", "Bob", 3) && busy.bank.balance("Bob") == 13,
+        "Ann gives 3 to Bob. Her balance changes many times, but is never below 10. transfer() \
+         gives up. A conflict does not mean that she lacks the money, so do not limit the attempts."
+    );
+}
+
+/// A right answer may retry by calling itself.
+fn with_large_stack(check: fn()) {
+    let thread = thread::Builder::new().stack_size(128 << 20).spawn(check);
+    if let Err(failure) = thread.expect("a thread").join() {
+        panic::resume_unwind(failure);
+    }
+}
+
 #[test]
 fn the_money_is_moved() {
     let mut bank = Bank::new(&[]);
@@ -173,6 +224,7 @@ fn it_tries_again() {
          returns false, but there is enough money. A failed comparison is not an error. It says \
          that the accounts have changed, so read them again."
     );
+    with_large_stack(check_many_conflicts);
 }
 
 #[test]

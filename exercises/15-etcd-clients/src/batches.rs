@@ -1,6 +1,8 @@
 //! Extend: limit the size of a watch's responses.
 //!
 //! The tests use code from our demos in `demos/`, not your crate.
+//! Their store never compacts, so `store.changes(&keys, first)` returns a plain `Vec<KeyValue>`.
+//! The chapter's returns a `Result`, so in your own server, you must also pass on its `Refusal`.
 //!
 //! The small server's `Watch::poll` returns the whole history at once, and a client may refuse such
 //! a large message. Write a `poll` that returns the changes in batches. These are the rules:

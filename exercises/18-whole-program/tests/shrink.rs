@@ -62,4 +62,10 @@ fn one_removal_can_allow_another() {
             run.contains(&"blackout") && (!run.contains(&hides) || run.contains(&reveals))
         });
     }
+
+    // In one of these two cases, a pass over the list removes only one fault.
+    let storm: Vec<Fault> = "a b c d e f g h i j k l m n o p".split(' ').collect();
+    let bug = "Only the fault at one end can be removed, so no fixed number of passes is enough.";
+    check(bug, &storm, &|run| storm.starts_with(run));
+    check(bug, &storm, &|run| storm.ends_with(run));
 }
