@@ -47,11 +47,11 @@ fn shortened(word: &str) -> String {
 }
 
 #[cfg(test)]
+#[cfg(unix)]
 mod tests {
     use super::*;
 
     #[test]
-    #[cfg(unix)]
     fn paths_lose_their_folders_and_code_stays() {
         let code = "x / 2 // see src/sim/mod.rs /// and https://raft.github.io/a";
         for (text, shown) in [
