@@ -59,6 +59,9 @@ fn each_student_gets_one_mark_for_their_own_bank_and_tasks() {
     for folder in ["chris/mine/bank", "dora/mine/small", "emil/mine/bank"] {
         small.write(&class.join(folder)).unwrap();
     }
+    let starter = class.join("gus/bank");
+    small.write(&starter).unwrap();
+    fs::write(starter.join("src/order.rs"), &ours.files["src/order.rs"]).unwrap();
     // The judge takes SIGKILL for the machine's doing.
     let killed = r#"fn main() {
         let _ = std::process::Command::new("sh").args(["-c", "kill -9 $PPID"]).status();
@@ -71,15 +74,27 @@ fn each_student_gets_one_mark_for_their_own_bank_and_tasks() {
         "dora - -",
         "emil ? ?",
         "fay ? ?",
+        "gus . .",
         "anna: copied from the book's solution",
         "mine/theirs/src/main.rs does not count",
         "the judge reached no verdict",
+        "If the ? recurs",
+        "fay, bank.1, no verdict: Money outlives",
+        "the customer was told",
     ];
     expect(class, "grade . bank.1 bank.2", 1, &said);
     assert!(!class.join("anna/target").exists());
-    let page = fs::read_to_string(class.join("feedback/chris_feedback.html")).unwrap();
-    assert!(page.contains("<pre class=\"wide\" tabindex=\"0\"> sent"));
-    assert!(!page.contains("target/"));
+    let page =
+        |name| fs::read_to_string(class.join(format!("feedback/{name}_feedback.html"))).unwrap();
+    let statements = |name| page(name).matches("the customer was told").count();
+    assert_eq!(["chris", "fay", "gus"].map(statements), [1, 1, 0]);
+    assert!(page("chris").contains("<pre class=\"wide\" tabindex=\"0\"> sent"));
+    assert!(!page("chris").contains("target/"));
+    assert!(page("gus").contains("src/order.rs"));
+
+    // The first promise's statement is shown even if its milestone is not due.
+    expect(class, "grade chris bank.2 --single", 0, &["chris 0/2"]);
+    assert_eq!(statements("chris"), 1);
 
     // Task 02.2 has a `bank.rs` too.
     let both = "grade anna 02.2 bank.2 --weights 02.2=1,bank.2=3";

@@ -80,7 +80,11 @@ fn overview(tasks: &[TaskScore], options: &GradeOptions) -> String {
 fn section(task: &TaskScore, options: &GradeOptions) -> Result<String, Failure> {
     let mut html = format!("<h2 id=\"{}\">{}</h2>\n", task.task, heading(task));
     if let Some(file) = file(task) {
-        let _ = writeln!(html, "<p>Graded: <code>{file}</code></p>");
+        let label = match task.state {
+            State::NotBegun => "Found",
+            _ => "Graded",
+        };
+        let _ = writeln!(html, "<p>{label}: <code>{file}</code></p>");
         if !task.others.is_empty() {
             let others = escape(&task.others.join(", "));
             let _ = writeln!(
@@ -94,6 +98,7 @@ fn section(task: &TaskScore, options: &GradeOptions) -> Result<String, Failure> 
     }
     html += match task.state {
         State::Missing => "<p>No answer to this task was found.</p>\n",
+        State::NotBegun if task.why.is_some() => "",
         State::NotBegun => "<p>This file is the unchanged starter.</p>\n",
         State::Broken => "<p>It does not compile or start:</p>\n",
         State::NotGraded => {
@@ -109,6 +114,9 @@ fn section(task: &TaskScore, options: &GradeOptions) -> Result<String, Failure> 
     }
     match (task.state, &task.why) {
         (State::Broken, Some(why)) => html += &explanation::verbatim(why, options),
+        (State::NotBegun, Some(why)) => {
+            let _ = writeln!(html, "<p>{}</p>", escape(why));
+        }
         (State::Tried | State::NotGraded, _) => html += &claims(task, options)?,
         _ => {}
     }
@@ -133,6 +141,18 @@ fn claims(task: &TaskScore, options: &GradeOptions) -> Result<String, Failure> {
             html,
             "<details{open}><summary><b class=\"fails\">Fails:</b> {claim}</summary>\n{why}</details>"
         );
+    }
+    for claim in &task.claims {
+        if let Some(statement) = &claim.statement {
+            let (claim, why) = (
+                escape(&claim.claim),
+                explanation::statement(statement, options),
+            );
+            let _ = writeln!(
+                html,
+                "<details open><summary><b>No verdict:</b> {claim}</summary>\n{why}</details>"
+            );
+        }
     }
     let passed: Vec<_> = task
         .claims

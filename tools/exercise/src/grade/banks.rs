@@ -17,7 +17,11 @@ use crate::compile;
 use crate::failure::Failure;
 use crate::lesson::{Built, Crate, Runner};
 
-const UNDECIDED: &str = "the judge reached no verdict. Grade again when this machine is idle";
+const UNDECIDED: &str = "the judge reached no verdict. Grade again when this machine is idle. \
+    If the ? recurs, the bank probably hangs: read the statement, count that promise as broken, \
+    and enter the mark by hand";
+const NOT_STARTED: &str = "The bank's commands are not connected yet. To begin, follow the steps \
+    at the top of src/order.rs.";
 
 /// Grades these milestones, and no other tasks. Returns whether all banks could be graded.
 pub(crate) fn grade(
@@ -64,7 +68,10 @@ impl<'a> Banks<'a> {
         let chapter = Chapter::new(11).expect("the bank begins as chapter 11's program");
         let mut runner = Runner::open(root, chapter, compile::WAIT)?;
         let problem = match runner.build_executable(&solution)? {
-            Built::Ready(executable) => judge(&executable, &runner.scratch()?, FOUNDATION)?.why,
+            Built::Ready(executable) => {
+                let score = judge(&executable, &runner.scratch()?, FOUNDATION)?;
+                score.statement.or(score.why)
+            }
             Built::Broken { errors, .. } => Some(errors),
         };
         if let Some(why) = problem {
@@ -159,6 +166,12 @@ impl<'a> Banks<'a> {
 
     fn try_all(&self, bank: &Found, tasks: &mut [TaskScore]) -> Result<(), Failure> {
         let bank = Crate::read(&bank.folder)?;
+        if is_starter(&bank) {
+            for task in tasks {
+                (task.state, task.why) = (State::NotBegun, Some(NOT_STARTED.to_owned()));
+            }
+            return Ok(());
+        }
         match self.runner.build_executable(&bank)? {
             Built::Broken { summary, errors } => {
                 let why = scores::shortened(&format!("The crate {summary}.\n{errors}"));
@@ -181,17 +194,52 @@ impl<'a> Banks<'a> {
     fn judge_all(&self, executable: &Path) -> Result<Vec<Vec<ClaimScore>>, Failure> {
         let scratch = self.runner.scratch()?;
         let foundation = judge(executable, &scratch, FOUNDATION)?;
-        let score = |promise: &Promise| match &foundation.why {
-            _ if promise.name == FOUNDATION.name => Ok(foundation.clone()),
-            None => judge(executable, &scratch, promise),
-            Some(why) => Ok(ClaimScore {
-                is_graded: foundation.is_graded,
-                why: Some(format!("{why}\n\nEvery milestone depends on that promise.")),
-                ..untried(promise)
-            }),
+        let score = |promise: &Promise| {
+            if promise.name == FOUNDATION.name {
+                Ok(foundation.clone())
+            } else if foundation.holds {
+                judge(executable, &scratch, promise)
+            } else {
+                Ok(self.skipped(promise, &foundation))
+            }
         };
         witness::in_parallel(self.milestones, |it| it.promises().map(score).collect())
     }
+
+    /// Scores a promise of a bank that has not kept the foundation. Only the first promise that is
+    /// due shows the statement; unless `bank.1` is left out, that is the foundation itself.
+    fn skipped(&self, promise: &Promise, foundation: &ClaimScore) -> ClaimScore {
+        let first = self.milestones.iter().flat_map(|it| it.promises()).next();
+        let is_first = first.is_some_and(|it| it.name == promise.name);
+        let note = format!(
+            "Not judged, because it depends on the first promise of bank.1:\n{}.",
+            FOUNDATION.text
+        );
+        let with_note = |text: &Option<String>| {
+            let text = text.as_ref().filter(|_| is_first)?;
+            Some(format!("{note}\n\n{text}"))
+        };
+        ClaimScore {
+            is_graded: foundation.is_graded,
+            statement: with_note(&foundation.statement),
+            why: if foundation.is_graded {
+                with_note(&foundation.why).or(Some(note))
+            } else {
+                // Tasks with the same reason share one note under "Please check".
+                foundation.why.clone()
+            },
+            ..untried(promise)
+        }
+    }
+}
+
+/// Whether the crate has the supplied parser, but neither uses it nor has commands of its own. There
+/// is no text to compare it with, because the starter is a copy of the student's own program.
+fn is_starter(bank: &Crate) -> bool {
+    let parser = bank.text(PARSER);
+    let rest = bank.code().replacen(&*parser, "", 1).to_lowercase();
+    let signs = ["mod order", "order.rs", "ordercommand", "deposit"];
+    !parser.is_empty() && !signs.iter().any(|it| rest.contains(it))
 }
 
 fn untried(promise: &Promise) -> ClaimScore {
@@ -215,6 +263,7 @@ fn judge(executable: &Path, scratch: &Path, promise: &Promise) -> Result<ClaimSc
         }
         Verdict::Undecided(report) => {
             score.leave_open(&format!("{UNDECIDED}\n\n{}", report.statement));
+            score.statement = Some(report.statement);
         }
         _ => score.leave_open(UNDECIDED),
     }

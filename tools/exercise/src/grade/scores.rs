@@ -140,6 +140,10 @@ pub(crate) struct ClaimScore {
     /// The duration of the test.
     pub(crate) seconds: f64,
     pub(crate) why: Option<String>,
+    /// The statement of the bank's judge, if it reached no verdict. Unlike the rest of `why`, it is
+    /// shown to the student.
+    #[serde(skip)]
+    pub(crate) statement: Option<String>,
     /// The misconception behind this failure, if the answer's failures single one out.
     pub(crate) misconception: Option<String>,
 }
@@ -400,7 +404,7 @@ impl TaskScore {
         (self.state, self.why) = (State::NotGraded, Some(shortened(why)));
         (self.held, self.doubtful_errors) = (0, None);
         for claim in &mut self.claims {
-            (claim.holds, claim.is_graded) = (false, false);
+            (claim.holds, claim.is_graded, claim.statement) = (false, false, None);
         }
     }
 
@@ -459,6 +463,7 @@ impl ClaimScore {
             is_graded: true,
             seconds: 0.0,
             why: None,
+            statement: None,
             misconception: None,
         }
     }

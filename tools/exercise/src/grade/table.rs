@@ -47,6 +47,7 @@ pub(crate) fn show(scores: &Scores) {
         );
     }
     say_notes(scores);
+    scores.students.iter().for_each(say_statements);
 }
 
 /// The name of each column, and its range of tasks.
@@ -104,6 +105,24 @@ fn say_notes(scores: &Scores) {
     }
     for note in notes {
         say!("{}", indented(&shown(&note), 2));
+    }
+}
+
+/// Prints one statement for each `?` of a bank. The feedback page has all of them.
+fn say_statements(score: &Score) {
+    for task in &score.tasks {
+        let mut claims = task.claims.iter();
+        let first = claims.find_map(|it| Some((&it.claim, it.statement.as_ref()?)));
+        if let Some((claim, statement)) = first {
+            say!(
+                "\n{}, {}, no verdict: {claim}",
+                shown(&score.name),
+                task.task
+            );
+            for line in statement.lines() {
+                say!("  {}", shown(line));
+            }
+        }
     }
 }
 
