@@ -20,7 +20,15 @@ fn leaders(nodes: &[NodeView]) -> Vec<String> {
     let Some((term, id)) = leaders.clone().max() else {
         return vec!["In the end, nobody leads.".to_owned()];
     };
-    let mut remarks = vec![format!("In the end, node {id} leads term {term}.")];
+    let terms = nodes.iter().map(|it| it.hard_state.term);
+    let mut remarks = match terms.max().filter(|&newest| newest > term) {
+        // The leader's term need not be over: it can commit if only a minority has moved on.
+        Some(newest) => vec![
+            format!("In the end, nobody leads term {newest}, the newest term."),
+            format!("Node {id} still acts as the leader of term {term}."),
+        ],
+        None => vec![format!("In the end, node {id} leads term {term}.")],
+    };
     for (term, id) in leaders.filter(|it| it.0 < term) {
         remarks.push(format!(
             "Node {id} has not heard that its term {term} is over."

@@ -87,6 +87,19 @@ fn what_the_pages_call_harmless_gets_only_a_remark() {
 }
 
 #[test]
+fn a_leader_of_an_older_term_is_not_said_to_lead() {
+    let split_vote = "cluster.time_out(2)?; cluster.time_out(3)?; cluster.talk(&[2, 3])?;";
+    for text in [split_vote, "cluster.time_out(3)?;"] {
+        let answer = run("a_lonely_follower-without-pre-vote", text);
+        let expected = [
+            "In the end, nobody leads term 3, the newest term.",
+            "Node 1 still acts as the leader of term 2.",
+        ];
+        assert_eq!(answer["remarks"], json!(expected), "{text}");
+    }
+}
+
+#[test]
 fn a_command_that_survives_only_in_a_message_may_still_be_committed() {
     let text = "cluster.stall_disks(&[1]); cluster.propose(1, 10)?; cluster.crash(1)?;";
     let remarks = |text: &str| run("a_lost_write", text)["remarks"].to_string();
