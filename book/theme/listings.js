@@ -41,11 +41,16 @@
         }
     };
 
+    // The same operators as in line.rs.
+    const keepOperatorsWhole = (text) => text.split(/(--?>|[-/|!]=|\|\|)/).map((part, at) => (
+        at % 2 ? Object.assign(document.createElement("span"), { className: "operator", textContent: part }) : part
+    ));
+
     const wrappingLine = (text) => {
         const line = document.createElement("span");
         line.style.setProperty("--indent", text.match(/^ */)[0].length);
-        const parts = text.split(/(?=\.[a-z]|::)/);
-        line.append(...parts.flatMap((part) => [document.createElement("wbr"), part]).slice(1));
+        const parts = text.split(/(?<!\.)(?=\.[a-z]|::)/);
+        line.append(...parts.flatMap((part) => [document.createElement("wbr"), ...keepOperatorsWhole(part)]).slice(1));
         return line;
     };
 

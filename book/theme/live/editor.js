@@ -45,7 +45,8 @@ export class Editor {
         this.name = name;
         this.#onType = onType;
         const layers = html("div", "layers", this.#copy, this.#field);
-        this.element = html("div", "editor", html("p", {}, `fn ${name}() -> Result<()> {`), layers, html("p", {}, "Ok(()) }"));
+        const signature = html("p", {}, `fn ${name}() `, html("span", "operator", "->"), " Result<()> {");
+        this.element = html("div", "editor", signature, layers, html("p", {}, "Ok(()) }"));
         const move = (line) => {
             onMove(line);
             this.point(line);

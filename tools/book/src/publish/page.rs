@@ -83,12 +83,13 @@ pub(super) fn amend(
 
 /// Finds the command-line options in inline code, and wraps each in a `<span>` that the stylesheet
 /// keeps on one line. Otherwise, a browser could break `--join` after the hyphens.
+/// Operators are kept whole too.
 fn keep_options_whole(text: &str) -> String {
     static INLINE_CODE: LazyLock<Regex> = LazyLock::new(|| pattern("<code>([^<]*)</code>"));
     static OPTION: LazyLock<Regex> = LazyLock::new(|| pattern(r"(^| )(--?[[:alnum:]][\w-]*)"));
     let mark = |found: &Captures<'_>| {
         let marked = OPTION.replace_all(&found[1], "$1<span class=\"option\">$2</span>");
-        format!("<code>{marked}</code>")
+        format!("<code>{}</code>", listings::keep_operators_whole(&marked))
     };
     INLINE_CODE.replace_all(text, mark).into_owned()
 }

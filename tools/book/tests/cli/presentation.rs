@@ -40,6 +40,26 @@ fn changed_words_are_marked_only_in_lines_that_resemble_each_other() {
 }
 
 #[test]
+fn code_does_not_wrap_inside_an_operator() {
+    let book = Book::with_page(
+        "# Page\n\n`a != b`\n\n```diff\n\
+         +fn unapplied(&self) -> Range { first_unapplied..last_committed }\n```\n",
+    );
+    assert_shows(
+        &book,
+        &[
+            "<span class=\"operator\">-&gt;</span>",
+            "first_unapplied..<wbr",
+        ],
+    );
+    let html = book.read("target/book/page.html");
+    assert!(
+        html.contains("a <span class=\"operator\">!=</span> b"),
+        "{html}"
+    );
+}
+
+#[test]
 fn the_headings_of_gits_diffs_become_words() {
     let book = Book::with_page(
         "# Page\n\n```diff\n--- a/log.rs\n+++ b/log.rs\n\

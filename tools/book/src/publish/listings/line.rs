@@ -1,8 +1,12 @@
 //! Writes one line of a block as HTML, so that it can wrap with a hanging indent.
 
 use std::ops::Range;
+use std::sync::LazyLock;
 
 use diagram::frame::escape_content as escape;
+use regex::Regex;
+
+use crate::publish::page::pattern;
 
 /// A line of this length fits every screen. It gets no element, which keeps the pages small.
 const ALWAYS_FITS: usize = 34;
@@ -43,6 +47,7 @@ impl Line {
             if word.len() > LONG_WORD && start + word.len() > ALWAYS_FITS {
                 for (index, around) in word.as_bytes().windows(3).enumerate() {
                     let offset = match around {
+                        [b'.', b'.', b'a'..=b'z'] => 2,
                         [_, b'.', b'a'..=b'z'] => 1,
                         [_, b'(', next] | [b':', b':', next] if !b")\n".contains(next) => 2,
                         _ => continue,
@@ -105,6 +110,9 @@ impl Line {
         html += &escape(&self.text[done..]);
         let indent = self.indent + usize::from(self.sign.is_some());
         let fits = indent + self.text.trim().len() <= ALWAYS_FITS;
+        if !fits {
+            html = keep_operators_whole(&html);
+        }
         match (self.class, fits) {
             (None, true) => html,
             (None, false) => format!("<span style=\"--indent:{indent}\">{html}</span>"),
@@ -113,6 +121,13 @@ impl Line {
             }
         }
     }
+}
+
+/// Marks the operators inside which a browser may wrap: it can do so after `-`, `/`, `|` and `!`.
+pub(in crate::publish) fn keep_operators_whole(html: &str) -> String {
+    static OPERATOR: LazyLock<Regex> = LazyLock::new(|| pattern(r"--?&gt;|[-/|!]=|\|\|"));
+    let marked = OPERATOR.replace_all(html, "<span class=\"operator\">$0</span>");
+    marked.into_owned()
 }
 
 fn indent_of(text: &str) -> usize {

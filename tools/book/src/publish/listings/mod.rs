@@ -18,6 +18,7 @@ use crate::reader::instruction::Instruction;
 use caption::Captions;
 use line::Line;
 
+pub(super) use line::keep_operators_whole;
 pub(crate) use output::GUILLEMETS;
 
 const TITLE: &str = "<h1 ";
@@ -26,7 +27,7 @@ const TITLE: &str = "<h1 ";
 /// the page much larger, so `listings.js` wraps the lines of a file when a reader opens it.
 pub(super) fn mark(page: &str) -> String {
     static PART: LazyLock<Regex> = LazyLock::new(|| {
-        let program = r#"(?s:<details class="program">.*?</details>)"#;
+        let program = r#"(?s:<details class="program".*?</details>)"#;
         let block = r"(?:<figcaption>[^<]*</figcaption>\s*)?<pre><code [^<]*</code></pre>";
         pattern(&format!("{TITLE}|{program}|{block}"))
     });

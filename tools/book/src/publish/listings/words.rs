@@ -52,7 +52,8 @@ pub(super) fn changed(old: &[&str], new: &[&str]) -> [Vec<Part>; 2] {
 }
 
 fn words<'a>(lines: &[&'a str]) -> Vec<Word<'a>> {
-    static WORD: LazyLock<Regex> = LazyLock::new(|| pattern(r"\w+|::|[-=]>|[<>=!]=|&&|\|\||/+|\S"));
+    static WORD: LazyLock<Regex> =
+        LazyLock::new(|| pattern(r"\w+|::|[-=]>|[-+<>=!]=|&&|\|\||/+|\S"));
     let mut words = Vec::new();
     for (line, text) in lines.iter().enumerate() {
         words.extend(WORD.find_iter(text).map(|found| Word {
