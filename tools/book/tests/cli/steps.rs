@@ -51,6 +51,23 @@ fn captions_say_what_to_do_and_the_check_runs_no_terminal_block() {
 }
 
 #[test]
+fn the_epub_names_the_folder_of_a_whole_program() {
+    let book = chapter(
+        "# Chapter\n\n```console,terminal=1\n$ cd mine/small\n```\n\n\
+         ```toml,create=Cargo.toml\n[package]\n```\n\n{{#program 01}}\n\n\
+         <details><summary>A hint</summary></details>\n",
+    );
+    book.run(&["build"]).assert_success();
+    let page = crate::publish::file(&book, "OEBPS/01-page.xhtml");
+    let texts = ["<code>chapters/01-page</code>", "fn main", "A hint"];
+    assert_eq!(
+        texts.map(|it| page.matches(it).count()),
+        [1, 0, 1],
+        "{page}"
+    );
+}
+
+#[test]
 fn a_caption_names_the_function_and_explains_diffs_once() {
     let book = chapter(
         "# Chapter\n\n```diff,edit=a.rs\n@@ fn f\n-a\n```\n\n\

@@ -1,5 +1,5 @@
 //! Writes the book as an EPUB 3 file. It is made from the rendered pages, so it has the same
-//! figures and listings as the site, but no scripts.
+//! figures and listings as the site, but no scripts and no whole programs.
 //!
 //! The rule: building the book again without any change produces the same file. An EPUB is an
 //! archive with these files:
@@ -20,14 +20,16 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::io::{Cursor, Write};
 use std::path::{Path, PathBuf};
+use std::sync::LazyLock;
 use std::time::SystemTime;
 
 use anyhow::{Context, Result};
+use regex::Regex;
 use simplecss::StyleSheet;
 use zip::write::SimpleFileOptions;
 use zip::{CompressionMethod, ZipWriter};
 
-use super::page::title_boxes;
+use super::page::{pattern, title_boxes};
 use super::{Book, description, listings};
 use crate::finding::{Finding, Problem};
 use package::Item;
@@ -50,7 +52,7 @@ pub(super) fn write(book: &Book<'_>) -> Result<Vec<Finding>> {
     let figure_rules = StyleSheet::parse(style.for_figures());
     for page in book.pages {
         let html = book.read(&page.html)?;
-        let main = description::main_of(&html).unwrap_or_default();
+        let main = without_programs(description::main_of(&html).unwrap_or_default());
         let page_context = PageContext {
             page: &page.html,
             names: &names,
@@ -58,7 +60,7 @@ pub(super) fn write(book: &Book<'_>) -> Result<Vec<Finding>> {
             address: book.address,
         };
         let mut found = |problem: Problem| findings.push(problem.at(&page.markdown, None));
-        match xhtml::from_html(&listings::mark(&title_boxes(main)), &page_context) {
+        match xhtml::from_html(&listings::mark(&title_boxes(&main)), &page_context) {
             Ok(body) => {
                 for image in body.images.difference(&images) {
                     // The link check reports missing images.
@@ -93,6 +95,16 @@ pub(super) fn write(book: &Book<'_>) -> Result<Vec<Finding>> {
     let archive = archive(book, &items).context("cannot make the EPUB")?;
     book.write(Path::new(&book.epub_name()), archive)?;
     Ok(findings)
+}
+
+/// Names the folder in place of each whole program. Few e-readers can fold its files, which would
+/// fill hundreds of pages.
+fn without_programs(html: &str) -> String {
+    static PROGRAM: LazyLock<Regex> = LazyLock::new(|| {
+        pattern(r#"(?s)(?:<details class="program" data-folder="([^"]+)">.*?</details>\s*)+"#)
+    });
+    let note = "<p>The program’s source files are in the repository, in <code>$1</code>.</p>\n";
+    PROGRAM.replace_all(html, note).into_owned()
 }
 
 /// The file name of each page inside the EPUB.
