@@ -16,8 +16,6 @@ pub(crate) const NODES: usize = 3;
 const POLL: Duration = Duration::from_millis(2);
 /// After all nodes are killed, a client has this long to print an answer that was on its way.
 const GRACE: Duration = Duration::from_millis(200);
-/// A longer step counts only this much towards a timeout: we were suspended, not the cluster.
-const LONGEST_STEP: Duration = Duration::from_millis(100);
 
 pub(crate) struct Game<'a> {
     pub(crate) program: &'a Program,
@@ -149,16 +147,9 @@ impl<'a> Game<'a> {
 
     /// Plays on until `is_done`. `what` completes the sentence "waited in vain for …".
     pub(crate) fn wait_for(&mut self, what: &str, is_done: impl Fn(&Self) -> bool) -> Result<()> {
-        let mut waited = Duration::ZERO;
-        while !is_done(self) {
-            if waited >= self.timeout {
-                return Err(Stop::error(self.describe_hang(what)));
-            }
-            let began = Instant::now();
-            self.step()?;
-            waited += began.elapsed().min(LONGEST_STEP);
-        }
-        Ok(())
+        let check = |game: &mut Self| Ok(is_done(game).then_some(()));
+        testbed::wait(self, self.timeout, Self::step, check)?
+            .ok_or_else(|| Stop::error(self.describe_hang(what)))
     }
 
     /// Stops the clients, and waits until the voters agree on a sum that keeps all promises.

@@ -56,12 +56,15 @@ fn run(options: &Options) -> Result<ExitCode> {
         None => play::run(&mut game),
     });
     let timeline = game.timeline.lines().join("\n");
+    let has_leader = game.leader().is_some();
     drop(game);
-    let Err(stop) = result else {
-        return Ok(ExitCode::SUCCESS);
+    let (code, keeps_files) = match result {
+        // Without a leader, the screen tells the reader to quit and read the nodes' output.
+        Ok(()) => (ExitCode::SUCCESS, !has_leader),
+        Err(stop @ Stop::NoVerdict(Failure::Stopped)) => (stop.report(), false),
+        Err(stop) => (stop.report(), true),
     };
-    let code = stop.report();
-    if !matches!(stop, Stop::NoVerdict(Failure::Stopped)) {
+    if keeps_files {
         let folder = program.keep();
         // A full disk must not replace the verdict with another error.
         let _ = fs::write(folder.join("timeline.txt"), timeline + "\n");

@@ -251,6 +251,15 @@ fn every_key_works_in_a_terminal_of_80_by_24() {
 }
 
 #[test]
+fn quitting_without_a_leader_keeps_the_nodes_output() {
+    let reader = Reader::new("");
+    let terminal = Terminal::open(&reader);
+    terminal.press("123q", "The nodes' files and output are in");
+    terminal.expect_exit(0);
+    assert!(reader.kept().unwrap().join("node-2.txt").exists());
+}
+
+#[test]
 fn a_broken_promise_ends_the_readers_own_game() {
     let reader = Reader::new(FORGETFUL);
     let terminal = Terminal::open(&reader);

@@ -17,7 +17,8 @@ pub struct Status {
 impl Status {
     pub(crate) const EXAMPLE: &str = "node 1: leader, term 2, sum 45, voters [1, 2, 3]";
 
-    pub(crate) fn parse(output: &str) -> Option<Self> {
+    /// Reads the last line of `output` that is a status.
+    pub fn parse(output: &str) -> Option<Self> {
         output.to_lowercase().lines().rev().find_map(|line| {
             let roles = [
                 "leader",
@@ -30,7 +31,7 @@ impl Status {
             let voters = line.split_once("voters")?.1.split([']', '}']).next()?;
             Some(Self {
                 role: roles.min()?.1.to_owned(),
-                term: number_after("term", line)?,
+                term: number_after("term", line).or_else(|| short_term(line))?,
                 sum: number_after("sum", line)?,
                 voters: numbers(voters).filter_map(|it| it.parse().ok()).collect(),
             })
@@ -44,6 +45,17 @@ pub fn number_after(word: &str, output: &str) -> Option<u64> {
     lines.find_map(|line| numbers(line.split_once(word)?.1).next()?.parse().ok())
 }
 
+/// Reads a term that is written as `t3` or `t=3`.
+fn short_term(line: &str) -> Option<u64> {
+    line.match_indices('t').find_map(|(at, _)| {
+        let (before, after) = (&line[..at], &line[at + 1..]);
+        if before.ends_with(char::is_alphabetic) || after.starts_with(char::is_alphabetic) {
+            return None;
+        }
+        numbers(after).next()?.parse().ok()
+    })
+}
+
 fn numbers(text: &str) -> impl Iterator<Item = &str> {
     let parts = text.split(|it: char| !it.is_ascii_digit());
     parts.filter(|it| !it.is_empty())
@@ -55,6 +67,14 @@ mod tests {
     use proptest::test_runner::RngSeed;
 
     use super::*;
+
+    #[test]
+    fn the_term_may_be_abbreviated() {
+        for term in ["t3", "T3", "(t=3)", "t: 3"] {
+            let line = format!("host1 at 9: leader {term} sum 45 voters [1, 2]");
+            assert_eq!(Status::parse(&line).map(|it| it.term), Some(3), "{line}");
+        }
+    }
 
     proptest! {
         #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(1), ..Default::default() })]
