@@ -37,6 +37,11 @@ impl Customer {
         !self.orders.is_empty() && self.gave_up.is_none()
     }
 
+    /// Whether the client has said that the current order had no effect.
+    pub(crate) fn has_failed(&self) -> bool {
+        matches!(self.gave_up, Some((Outcome::Failed(_), _)))
+    }
+
     pub(crate) fn poll(
         &mut self,
         program: &Program,

@@ -49,7 +49,7 @@ pub static PROMISES: [Promise; 16] = promises! {
         "02, \"The idea\""
     2 deposits_together "Deposits that arrive together all count"
         "02, \"The idea\""
-    3 done_without_a_majority "An order is acknowledged only when a majority has it"
+    3 done_without_a_majority "An order is never half done, or acknowledged without a majority"
         "05b, \"A leader is cut off\""
     3 all_nodes_die "The accounts survive snapshots, and kill -9 on all nodes"
         "06, \"Take a snapshot and compact the log\""

@@ -3,12 +3,15 @@
 //! A scene asks nothing of a later milestone: before 4, no id is repeated and each client gets one
 //! address, and before 5, a balance is read only from a node that has caught up.
 
-use testbed::Outcome;
+use std::time::{Duration, Instant};
 
-use crate::rules::{Answer, Bank, Order};
-use crate::stage::{FILLER, RETRY_FOR, Result, Stage, Stop};
+use testbed::Status;
+
+use crate::rules::{Bank, Order, Receipt};
+use crate::stage::{ANSWER_TIMEOUT, FILLER, RETRY_FOR, Result, Stage, Stop};
 
 const ALL: [usize; 3] = [1, 2, 3];
+const COULD_BE_LOST: &str = "If it died now, the order could be lost.";
 
 /// Pauses the followers, and sends each order to the leader, which cannot commit any.
 /// Returns the nodes, the leader first.
@@ -23,11 +26,7 @@ fn hold(stage: &mut Stage<'_>, orders: &[Order], addresses: usize) -> Result<[us
 }
 
 fn expect_leader(stage: &mut Stage<'_>, node: usize) -> Result<()> {
-    if stage
-        .let_orders_arrive(node)?
-        .to_lowercase()
-        .contains("leader")
-    {
+    if Status::parse(&stage.let_orders_arrive(node)?).is_some_and(|it| it.role == "leader") {
         return Ok(());
     }
     Err(Stop::Unstaged(
@@ -55,7 +54,12 @@ fn pass_a_snapshot(stage: &mut Stage<'_>) -> Result<()> {
 }
 
 pub(crate) fn money_in_the_cluster(stage: &mut Stage<'_>) -> Result<()> {
-    stage.deposit(1, 100)?;
+    stage.deposit(1, 100).map_err(|stop| match stop {
+        Stop::Broken(why) => Stop::Broken(format!(
+            "{why}\n\nIf you have not connected src/order.rs yet, begin with the comment at its top."
+        )),
+        other => other,
+    })?;
     stage.catch_up()?;
     let leader = stage.leader()?;
     stage.kill(&[leader]);
@@ -133,11 +137,95 @@ fn expect_silence(stage: &Stage<'_>, leader: usize, danger: &str) -> Result<()> 
 }
 
 pub(crate) fn done_without_a_majority(stage: &mut Stage<'_>) -> Result<()> {
-    stage.deposit(1, 100)?;
-    let orders = [stage.order(None, 1, 5), stage.order(Some(1), 2, 30)];
-    let nodes = hold(stage, &orders, 1)?;
-    expect_silence(stage, nodes[0], "If it died now, the order could be lost.")?;
+    // This needs a short log: after a snapshot, the old leader would not apply the new entries.
+    replace_entries(stage)?;
+    abandon_a_transfer(stage)
+}
+
+/// While customers wait at a leader, its successor commits another order at one of their indexes.
+fn replace_entries(stage: &mut Stage<'_>) -> Result<()> {
+    stage.deposit(6, 100)?;
+    let nodes = stage.cast()?;
+    // Paused followers would find the entries in their sockets.
+    stage.kill(&nodes[1..]);
+    let sent = Instant::now();
+    // One order is not enough, because each new leader begins with an empty entry.
+    let accounts = [3, 4, 5];
+    for to in accounts {
+        let order = stage.order(None, to, 10);
+        stage.send(&nodes[..1], &[order]);
+    }
+    expect_leader(stage, nodes[0])?;
+    stage.statement.focus.push(6);
+    expect_silence(stage, nodes[0], COULD_BE_LOST)?;
+    stage.pause(&nodes[..1]);
     stage.revive(&nodes[1..])?;
+    let (successor, order) = (stage.leader()?, stage.order(None, 6, 500));
+    stage.send(&[successor], &[order]);
+    stage.wait_until("an answer", |it| !it.customers[accounts.len()].is_waiting())?;
+    stage.revive(&nodes[..1])?;
+    stage.operate("status", nodes[0], "")?;
+    let was_in_time = sent.elapsed() < ANSWER_TIMEOUT;
+    stage.await_customers()?;
+    let answer = stage.bank.right_answer(order);
+    if stage
+        .receipts
+        .iter()
+        .any(|it| it.order != order && it.answer == answer)
+    {
+        let why = "A customer got the answer to another order, whose entry had replaced theirs.\n\
+                   An index alone does not identify an entry.";
+        return Err(Stop::Broken(why.into()));
+    }
+
+    // The old leader's customers need not get an answer, but what they are told must be true.
+    let mut certain = vec![6];
+    for (customer, account) in stage.customers.drain(..accounts.len()).zip(accounts) {
+        if customer.orders.is_empty() || customer.has_failed() {
+            certain.push(account);
+        }
+        customer.leave(&mut stage.statement);
+    }
+    stage.settle()?;
+    stage.audit(&certain)?;
+    if !was_in_time {
+        let why = "The old leader came back too late to answer its customers.";
+        return Err(Stop::Unstaged(why.into()));
+    }
+    Ok(())
+}
+
+/// A transfer's first entry commits after its leader and its client have died. Nobody repeats it.
+fn abandon_a_transfer(stage: &mut Stage<'_>) -> Result<()> {
+    stage.deposit(1, 100)?;
+    stage.catch_up()?;
+    let (order, sent) = (stage.order(Some(1), 2, 30), Instant::now());
+    let nodes = hold(stage, &[order], 1)?;
+    expect_silence(stage, nodes[0], COULD_BE_LOST)?;
+    stage.dismiss();
+    stage.statement.note("kill -9 on that client");
+    stage.kill(&nodes[..1]);
+    stage.revive(&nodes[1..])?;
+    // The second round commits whatever the new leader proposed when it applied the old entries.
+    stage.catch_up()?;
+    stage.catch_up()?;
+    let leader = stage.leader()?;
+    // The transfer may take effect between two reads, so only a third exposes a lone credit.
+    stage.send(&[leader], &[1, 2, 1].map(Order::Balance));
+    stage.await_customers()?;
+    if !stage.bank.explains(&stage.receipts) {
+        let (answer, time) = (stage.bank.right_answer(order), [sent, Instant::now()]);
+        stage.receipts.push(Receipt {
+            order,
+            answer,
+            time,
+        });
+        if !stage.bank.explains(&stage.receipts) {
+            let why = "The balances should be 100 and 0, or 70 and 30.\n\
+                       A transfer changes both accounts or neither, even if nobody repeats it.";
+            return Err(Stop::Broken(why.into()));
+        }
+    }
     stage.settle()
 }
 
@@ -157,7 +245,10 @@ pub(crate) fn all_nodes_die(stage: &mut Stage<'_>) -> Result<()> {
 fn replace_all_nodes(stage: &mut Stage<'_>) -> Result<()> {
     stage.statement.note("node 4 joins");
     stage.add_node()?;
-    for id in stage.cast()?.into_iter().rev() {
+    // The leader goes last, so that it hands over only once.
+    let (leader, mut founders) = (stage.leader()?, ALL);
+    founders.sort_by_key(|&id| id == leader);
+    for id in founders {
         stage.operate("remove", 4, &id.to_string())?;
     }
     for id in ALL {
@@ -270,30 +361,53 @@ pub(crate) fn client_gives_up(stage: &mut Stage<'_>) -> Result<()> {
     stage.send(&nodes, &[order]);
     expect_leader(stage, nodes[0])?;
     expect_persistence(stage)?;
-    let ending = stage.customers[0].gave_up.take();
-    if ending.is_none() && stage.receipts.is_empty() {
-        let why = "The client must give up within 30 seconds.";
-        return Err(Stop::Ignored(why.into()));
-    }
+    let customer = &stage.customers[0];
+    let (is_overdue, has_failed) = (customer.is_waiting(), customer.has_failed());
     stage.dismiss();
     // Of these two nodes, only the one with the order in its log can win the election.
     stage.revive(&nodes[1..2])?;
     stage.catch_up()?;
-    if let Some((Outcome::Failed(_), _)) = ending {
-        stage.send(&nodes, &[Order::Balance(1)]);
-        stage.await_customers()?;
-        if stage
-            .receipts
-            .iter()
-            .any(|it| it.answer == Answer::Balance(105))
-        {
-            let why = "Exit code 1 says that the deposit had no effect, but it was carried out.";
-            return Err(Stop::Broken(why.into()));
-        }
+    if is_overdue {
+        let what = "The client did not give up within 30 seconds";
+        return Err(stage.explain_silence(what, Duration::ZERO));
+    }
+    if has_failed {
+        expect_no_effect(stage, order)?;
     }
     stage.settle()?;
     stage.ask(nodes[0], order)?;
-    stage.audit(&[1])
+    stage.audit(&[1])?;
+
+    // A follower may forward an order, and then lose its leader. It cannot win an election alone,
+    // so the leader wakes up in the same term, and finds the order in its socket.
+    let (leader, order) = (stage.leader()?, stage.order(None, 1, 20));
+    let follower = if leader == nodes[0] {
+        nodes[1]
+    } else {
+        nodes[0]
+    };
+    stage.pause(&[leader]);
+    stage.send(&[follower], &[order]);
+    stage.await_customers()?;
+    if stage.customers[0].has_failed() {
+        stage.dismiss();
+        stage.revive(&[leader])?;
+        stage.catch_up()?;
+        expect_no_effect(stage, order)?;
+    }
+    Ok(())
+}
+
+/// Checks a deposit whose client has exited with 1.
+fn expect_no_effect(stage: &mut Stage<'_>, deposit: Order) -> Result<()> {
+    let (leader, carried_out) = (stage.leader()?, stage.bank.right_answer(deposit));
+    stage.send(&[leader], &[Order::Balance(deposit.accounts()[0])]);
+    stage.await_customers()?;
+    if stage.receipts.iter().any(|it| it.answer == carried_out) {
+        let why = "Exit code 1 says that the deposit had no effect, but it was carried out.";
+        return Err(Stop::Broken(why.into()));
+    }
+    stage.settle()
 }
 
 pub(crate) fn node_behind(stage: &mut Stage<'_>) -> Result<()> {

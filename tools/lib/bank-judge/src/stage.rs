@@ -14,6 +14,8 @@ const POLL: Duration = Duration::from_millis(4);
 const TIMEOUT: Duration = Duration::from_secs(35);
 /// How long the client keeps trying, and so does `join`.
 pub(crate) const RETRY_FOR: Duration = Duration::from_secs(10);
+/// How long a node keeps a client's connection open for an answer.
+pub(crate) const ANSWER_TIMEOUT: Duration = Duration::from_secs(5);
 /// An addition or a step of the judge that takes longer shows that the machine is slow.
 const PROMPT: Duration = Duration::from_secs(1);
 /// Enough for a client's first few retries, and well below an election timeout.
@@ -96,16 +98,10 @@ impl<'a> Stage<'a> {
     fn wait<T>(
         &mut self,
         what: &str,
-        mut check: impl FnMut(&mut Self) -> Result<Option<T>>,
+        check: impl FnMut(&mut Self) -> Result<Option<T>>,
     ) -> Result<T> {
-        let began = Instant::now();
-        while began.elapsed() < TIMEOUT {
-            self.step()?;
-            if let Some(found) = check(self)? {
-                return Ok(found);
-            }
-        }
-        Err(Stop::Unstaged(format!("Waited in vain for {what}.")))
+        testbed::wait(self, TIMEOUT, Self::step, check)?
+            .ok_or_else(|| Stop::Unstaged(format!("Waited in vain for {what}.")))
     }
 
     pub(crate) fn wait_until(&mut self, what: &str, is_done: impl Fn(&Self) -> bool) -> Result<()> {
@@ -149,7 +145,7 @@ impl<'a> Stage<'a> {
         })
     }
 
-    /// Returns nodes 1 to 3, the leader first.
+    /// Returns the nodes of a cluster of three, the leader first.
     pub(crate) fn cast(&mut self) -> Result<[usize; 3]> {
         let leader = self.leader()?;
         Ok([leader, leader % 3 + 1, (leader + 1) % 3 + 1])
@@ -255,11 +251,9 @@ impl<'a> Stage<'a> {
 
     /// Waits until each customer has all answers or has given up, or else until the timeout.
     pub(crate) fn await_customers(&mut self) -> Result<()> {
-        let began = Instant::now();
-        while self.customers.iter().any(Customer::is_waiting) && began.elapsed() < TIMEOUT {
-            self.step()?;
-        }
-        Ok(())
+        let check =
+            |it: &mut Self| Ok((!it.customers.iter().any(Customer::is_waiting)).then_some(()));
+        testbed::wait(self, TIMEOUT, Self::step, check).map(drop)
     }
 
     /// Lets the customers who have given up send their orders again.
@@ -278,11 +272,15 @@ impl<'a> Stage<'a> {
     }
 
     /// Waits for an answer to every order, and judges them together.
+    ///
+    /// Judging a history in such batches is as strict as judging it whole: no order spans two
+    /// batches, and every sequence that explains a batch's answers leaves the same state.
     pub(crate) fn settle(&mut self) -> Result<()> {
         self.await_customers()?;
         if let Some(customer) = self.customers.iter().find(|it| !it.orders.is_empty()) {
             let waited = customer.gave_up.as_ref().map_or(TIMEOUT, |it| it.1);
-            return Err(self.explain_silence(waited)?);
+            let what = "A customer got neither a balance nor one of the two refusals";
+            return Err(self.explain_silence(what, waited / 2));
         }
         self.dismiss();
         let receipts = mem::take(&mut self.receipts);
@@ -295,19 +293,23 @@ impl<'a> Stage<'a> {
         Ok(())
     }
 
-    fn explain_silence(&mut self, waited: Duration) -> Result<Stop> {
-        let was_steady = self.steady.is_some_and(|it| it.1.elapsed() >= waited / 2);
+    /// Blames the bank for `what` only if one node has led for `steady_for`, and is prompt now.
+    pub(crate) fn explain_silence(&mut self, what: &str, steady_for: Duration) -> Stop {
+        let was_steady = self.steady.is_some_and(|it| it.1.elapsed() >= steady_for);
         let began = Instant::now();
-        let leader = self.leader()?;
-        self.operate("propose", leader, "0")?;
-        let what = "A customer got neither a balance nor one of the two refusals";
-        Ok(if was_steady && began.elapsed() < PROMPT {
-            Stop::Ignored(format!(
-                "{what},\nalthough node {leader} was leading, and answered `propose` at once."
-            ))
-        } else {
-            Stop::Unstaged(format!("{what}."))
-        })
+        match self
+            .leader()
+            .and_then(|id| self.operate("propose", id, "0").map(|_| id))
+        {
+            Ok(leader) if was_steady && began.elapsed() < PROMPT => Stop::Ignored(format!(
+                "{what}.\nThe cluster was not slow: node {leader} answered `propose` at once."
+            )),
+            Ok(_) => Stop::Unstaged(format!("{what}.")),
+            Err(Stop::Unstaged(why)) => Stop::Unstaged(format!(
+                "{what}.\n{why}\nIf this recurs at the same order, that order probably hangs the nodes."
+            )),
+            Err(stop) => stop,
+        }
     }
 
     /// Sends one order through one node, and judges the answer.
