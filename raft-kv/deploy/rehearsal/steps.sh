@@ -181,6 +181,20 @@ rehearse_certificates() {
     check "old clients are refused" on_all_hosts refuses_client certs.old/client
 }
 
+rehearse_undelete() {
+    local revision
+    follow "Undo a deletion"
+    etcdctl put order/1 old
+    etcdctl put order/2 old
+    etcdctl del --prefix order/
+    etcdctl put order/2 new
+    revision=$(deletions order/ | awk '{ print $NF }')
+    etcdctl get --prefix order/ --rev $((revision - 1)) --write-out json >deleted.json
+    put_back deleted.json
+    check "the deleted key is back, and the later write is kept" \
+        test "$(etcdctl get --prefix order/ --print-value-only | xargs)" = "old new"
+}
+
 rehearse_restore() {
     local before
     etcdctl put color red
@@ -256,6 +270,7 @@ rehearse() {
     rehearse_upgrade
     rehearse_certificates
     check_monitoring
+    rehearse_undelete
     rehearse_restore
     rehearse_salvage
     rehearse_space
