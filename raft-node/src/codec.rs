@@ -3,6 +3,8 @@
 //! The format is `bincode`'s *legacy* format: fixed-width little-endian integers, lengths as `u64`,
 //! enum variants as `u32`. Other libraries, such as `wincode`, can read it.
 
+mod stream;
+
 use std::io::{self, Read, Write};
 
 use bincode::config::{Configuration, Fixint, LittleEndian, NoLimit};
@@ -132,8 +134,7 @@ pub(crate) fn size<T: Serialize>(value: &T) -> usize {
 
 /// Reads a value of any size. Leaves the bytes after it unread.
 pub(crate) fn read<T: DeserializeOwned>(from: &mut dyn Read) -> io::Result<T> {
-    let mut from = from;
-    bincode::serde::decode_from_std_read(&mut from, LARGE).map_err(|error| match error {
+    T::deserialize(&mut stream::Stream(from)).map_err(|error| match error {
         bincode::error::DecodeError::Io { inner, .. } => inner,
         error => io::Error::new(io::ErrorKind::InvalidData, error),
     })
@@ -143,3 +144,6 @@ pub(crate) fn read<T: DeserializeOwned>(from: &mut dyn Read) -> io::Result<T> {
 pub(crate) fn is_decoding_error(error: &io::Error) -> bool {
     matches!(error.get_ref(), Some(cause) if cause.is::<bincode::error::DecodeError>())
 }
+
+#[cfg(test)]
+mod tests;
