@@ -84,7 +84,16 @@ fn parse() -> (Cli, Findings) {
             std::process::exit(0)
         }
     };
-    let matches = parser.get_matches_from([program].into_iter().chain(arguments));
+    let matches = parser.try_get_matches_from([program].into_iter().chain(arguments));
+    let matches = matches.unwrap_or_else(|error| {
+        let text = error.to_string();
+        // The later paragraphs show the usage, with other flags.
+        let why = text.split("\n\n").next().unwrap_or_default();
+        match findings.sources_of(why) {
+            sources if sources.is_empty() => error.exit(),
+            sources => invalid(why.trim_start_matches("error: ").to_owned() + &sources),
+        }
+    });
     let cli = Cli::from_arg_matches(&matches).unwrap_or_else(|error| error.exit());
     (cli, findings)
 }
@@ -111,8 +120,9 @@ pub fn main() -> ExitCode {
 
 /// Runs a member. Errors go to its log.
 async fn serve(options: Options, findings: Findings) -> Result<(), ()> {
+    let explain = |why: &dyn Display| format!("{why}{}", findings.sources_of(&why.to_string()));
     let started = options.monitoring.start_log();
-    started.unwrap_or_else(|why| invalid(why));
+    started.unwrap_or_else(|why| invalid(explain(&why)));
     findings.log();
     let mut signal = std::pin::pin!(crate::system::signal());
     // Planning may look up names. As process 1, the program would lose a signal without a handler.
@@ -128,7 +138,7 @@ async fn serve(options: Options, findings: Findings) -> Result<(), ()> {
             tracing::error!(target: FATAL, "{why}");
             return Err(());
         }
-        plan => plan.unwrap_or_else(|why| invalid(why)),
+        plan => plan.unwrap_or_else(|why| invalid(explain(&why))),
     };
     // Bitnami's image looks for etcd's words in the field `error`.
     match run_until(signal, plan, greet).await {
@@ -148,7 +158,7 @@ async fn serve(options: Options, findings: Findings) -> Result<(), ()> {
             let is_foreign = matches!(&why, RunError::Start(StartError::Node(error))
                 if error.kind() == StartErrorKind::OtherCluster);
             let error = is_foreign.then_some("cluster ID mismatch");
-            tracing::error!(target: FATAL, error, "{why}");
+            tracing::error!(target: FATAL, error, "{}", explain(&why).replace("\n--", ". --"));
             return Err(());
         }
     }

@@ -213,3 +213,22 @@ fn unusable_pem_files_are_refused_with_their_cause() {
         assert!(why.contains(cause) && !why.contains(secret), "{why}");
     }
 }
+
+#[tokio::test]
+async fn a_bad_value_in_the_configuration_file_is_reported_with_its_line() {
+    let sandbox = Sandbox::new();
+    for (key, value) in [
+        ("snapshot-count", "many"),
+        ("snapshot-count", "1.25e+00"),
+        ("log-level", "loud"),
+        ("log-outputs", "[missing/folder/log]"),
+        ("election-timeout", "1"),
+        ("listen-client-urls", "https://127.0.0.1:1"),
+    ] {
+        let yaml = format!("quota-backend-bytes: 8.589934592e+09\n{key}: {value}");
+        std::fs::write(sandbox.path("etcd.yml"), yaml).unwrap();
+        let why = sandbox.run("--config-file etcd.yml").unwrap_err();
+        let source = format!("`{key}` in line 2 of etcd.yml");
+        assert!(why.contains(&source) && !why.contains("quota"), "{why}");
+    }
+}

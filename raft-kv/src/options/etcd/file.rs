@@ -115,6 +115,11 @@ fn identify(entry: &Entry, source: &str, findings: &mut Findings) -> Option<&'st
 }
 
 fn as_in_a_flag(setting: &Setting, value: String) -> String {
+    // Helm writes a large integer as `8.589934592e+09`, and etcd accepts that.
+    let value = match value.parse::<f64>() {
+        Ok(number) if value.contains("e+") && number.fract() == 0.0 => number.to_string(),
+        _ => value,
+    };
     match setting.kind {
         // etcd reads YAML 1.1, which has more words for true and false.
         Kind::Switch if is_one_of(&value, &["yes", "y", "on"]) => "true".to_owned(),

@@ -34,11 +34,12 @@ pub(crate) enum Request {
     Parse(Vec<OsString>, Findings),
 }
 
-/// The settings that do not take effect.
+/// The settings that do not take effect, and the sources of those that do.
 #[derive(Default)]
 pub(crate) struct Findings {
     ignored: Vec<String>,
     refused: Vec<String>,
+    used: Vec<Given>,
 }
 
 impl Findings {
@@ -49,6 +50,31 @@ impl Findings {
     pub(super) fn refuse(&mut self, source: &str, why: &str) {
         self.refused
             .push(format!("cannot start with {source}: {why}"));
+    }
+
+    /// An error names a flag or quotes a value, even if it came from a file or a variable. Returns a
+    /// line for each such source, with a line break before it.
+    pub(crate) fn sources_of(&self, error: &str) -> String {
+        let words = error.split_whitespace();
+        let words: Vec<_> = words
+            .flat_map(|it| it.split(['\'', '[', '=', ',']))
+            .collect();
+        let has = |word: &str| {
+            words
+                .iter()
+                .any(|it| it.trim_end_matches([':', '.']) == word)
+        };
+        let lines = self.used.iter().filter_map(|given| {
+            let flag = format!("--{}", given.setting.canonical().name);
+            let value = given.value.to_string_lossy();
+            // Only paths and URLs are distinctive enough.
+            let is_quoted = value
+                .split([',', '='])
+                .any(|it| it.contains('/') && error.contains(it));
+            ((has(&flag) || is_quoted) && !given.source.starts_with("--"))
+                .then(|| format!("\n{flag} comes from {}", given.source))
+        });
+        lines.collect()
     }
 
     /// Logs a warning for each setting that is ignored.
@@ -144,12 +170,13 @@ pub(crate) fn translate(
         chosen = last_of_each(keys.into_iter(), &mut findings);
     }
     let mut words = environment.own;
-    for given in chosen.values() {
-        if judge(command, given, &mut findings) {
+    for given in chosen.into_values() {
+        if judge(command, &given, &mut findings) {
             let name = given.setting.canonical().name;
             let list = option(command, name).and_then(Arg::get_value_delimiter);
             let items = list.and_then(|_| without_empty_items(&given.value));
             words.push(argument(name, items.as_ref().unwrap_or(&given.value)));
+            findings.used.push(given);
         }
     }
     findings.check()?;
