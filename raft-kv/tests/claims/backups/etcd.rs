@@ -303,8 +303,12 @@ async fn verify_says_that_etcd_cannot_restore_a_backup_of_cluster_version_2() {
     etcd.ctl(&member, "snapshot save old.db");
     let report = etcd.sandbox.run("verify old.db").unwrap();
     assert!(report.contains("etcd cannot restore"), "{report}");
-    let why = etcd.try_utl("snapshot restore old.db").unwrap_err();
-    assert!(why.contains("invalid database"), "{why}");
+    let why = etcd
+        .try_utl("snapshot restore old.db --data-dir old.etcd")
+        .unwrap_err();
+    // etcd 3.4 and 3.5 word this differently.
+    let causes = ["invalid database", "failed to open database"];
+    assert!(causes.iter().any(|it| why.contains(it)), "{why}");
 }
 
 #[tokio::test]
