@@ -22,6 +22,7 @@ use raft_kv_server::formats::MEMBER_DIRECTORY_SINCE_VERSION;
 use raft_kv_server::member::Member;
 use raft_node::store::layout::{self, IDENTITY};
 
+use crate::run::is_in_place;
 use crate::system::create_private;
 
 /// An empty file that shows that `NAME.tmp` is ours.
@@ -83,6 +84,7 @@ pub(crate) fn plan_move(data: &Path, member: &Member) -> bool {
     let is_flat = data.join(IDENTITY).exists() && store.exists() && !store.is_symlink();
     !is_flat
         || member.cluster_version() >= MEMBER_DIRECTORY_SINCE_VERSION
+            && is_in_place(member.node().directory().as_ref())
             && create_private(&UPGRADE.stage(data, "in")).is_ok()
 }
 

@@ -16,6 +16,7 @@ use raft_kv_server::server::join::{NotAMember, resolve_join};
 use raft_kv_server::server::runtime::attach;
 use raft_kv_server::server::{ServeOptions, Server, Settings, StartError, Startup, has_member};
 use raft_node::Builder;
+use raft_node::disk::RealDirectory;
 use raft_node::lookup::connect_timeout;
 
 use crate::address::Resolved;
@@ -146,7 +147,12 @@ pub(crate) async fn run_until(
         started = Box::pin(starting) => started?,
     };
     let (node, urls) = (server.member().node(), settings.client_urls.join(","));
-    let remember = || address::remember(&data, settings.advertised.is_some(), server.member());
+    let files = node.directory();
+    let remember = || {
+        if is_in_place(files.as_ref()) {
+            address::remember(&data, settings.advertised.is_some(), server.member());
+        }
+    };
     remember();
     tracing::info!(
         member = server.id(),
@@ -158,9 +164,14 @@ pub(crate) async fn run_until(
     on_start(&server, &urls);
 
     let ending = tokio::select! {
-        () = &mut signal => Ok(Ending::Signal),
+        // The signal may come before the node has noticed that its directory is gone.
+        () = &mut signal => match files.as_ref().map(RealDirectory::locate) {
+            Some(Err(why)) => Err(RunError::Stopped(why.to_string())),
+            _ => Ok(Ending::Signal),
+        },
         changed = become_ready(server.member(), &address) => Err(changed),
         never = exchange::await_move(&data, server.member()), if may_move => match never {},
+        Some(why) = store_lost(files.as_ref()) => Err(RunError::Stopped(why.to_string())),
         why = server.stopped_because() => if server.is_removed() {
             Ok(Ending::Removed(why))
         } else {
@@ -179,7 +190,9 @@ pub(crate) async fn run_until(
     exchange::plan_move(&data, server.member());
     server.stop().await;
     // Operators and their scripts look at the directory before the next start.
-    if let Err(error) = exchange::finish(&data) {
+    if is_in_place(files.as_ref())
+        && let Err(error) = exchange::finish(&data)
+    {
         tracing::warn!("{}", RunError::Move(data, error));
     }
     tokio::select! {
@@ -188,6 +201,18 @@ pub(crate) async fn run_until(
         () = signal, if restarts => Ok(Ending::Signal),
         () = std::future::ready(()) => ending,
     }
+}
+
+/// Whether the data directory still holds these files of the member, and so may be changed.
+pub(crate) fn is_in_place(files: Option<&RealDirectory>) -> bool {
+    files.is_some_and(|it| it.locate().is_ok())
+}
+
+/// Waits until the store's subdirectory is gone. Returns `None` if there is none, or if all of the
+/// member's files are gone, which the node reports itself.
+async fn store_lost(files: Option<&RealDirectory>) -> Option<io::Error> {
+    let snap = Some(files?.path().join("snap")).filter(|it| it.join("db").exists())?;
+    Some(RealDirectory::existing(&snap).lost().await).filter(|_| is_in_place(files))
 }
 
 /// Reports that the member is ready once it has caught up. Returns only if it listens at the wrong
@@ -282,11 +307,13 @@ async fn start(plan: Plan) -> Result<(Server, Option<Gossip>, Settings), RunErro
     });
     let server = starting.await?;
     peers.follow(Box::new(updated_addresses(server.member())));
-    certificates.save();
-    if is_forced {
-        force::remember(&directory)?;
-    }
     let node = server.member().node().clone();
+    if is_in_place(node.directory().as_ref()) {
+        certificates.save();
+        if is_forced {
+            force::remember(&directory)?;
+        }
+    }
     let gossip = attach(async { prepared.map(|prepared| prepared.run(node)) });
     Ok((server, gossip.await.map_err(StartError::System)?, settings))
 }

@@ -18,6 +18,7 @@ use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout_at};
 
 pub use race::race;
+pub(crate) use race::{prefer, winner};
 
 /// How long a lookup may take before the previous answer is used.
 const FRESH_ANSWER_TIMEOUT: Duration = Duration::from_millis(250);
@@ -55,6 +56,13 @@ pub async fn resolve(address: &str) -> io::Result<Vec<SocketAddr>> {
 /// Also fails while the first lookup of the name has been pending for more than six seconds.
 pub async fn try_resolve(address: &str) -> io::Result<Vec<SocketAddr>> {
     SYSTEM.try_resolve(address, ask_system).await
+}
+
+/// Whether the latest lookup of `HOST:PORT` has found different addresses.
+pub(crate) fn has_several_addresses(address: &str) -> bool {
+    let latest = |(host, _)| SYSTEM.names().get(host)?.answer.borrow().clone();
+    let found = split(address).and_then(latest).and_then(|it| it.found.ok());
+    found.is_some_and(|found| found.iter().any(|it| *it != found[0]))
 }
 
 fn ask_system(host: &str) -> io::Result<Vec<SocketAddr>> {

@@ -24,7 +24,7 @@ pub enum StopKind {
     Incompatible,
     /// The disk is full. Free some space, and start the node again.
     StorageFull,
-    /// The log, the vote or a snapshot cannot be read or written.
+    /// The log, the vote or a snapshot cannot be read or written, or the directory is gone.
     Storage,
     /// The state machine has panicked, returned an error, or migrated to a state that cannot be stored.
     StateMachine,

@@ -4,6 +4,7 @@ pub(crate) mod counts;
 pub(crate) mod disk;
 pub(crate) mod file;
 pub(crate) mod garbage;
+pub(crate) mod path;
 pub(crate) mod pins;
 pub(crate) mod repair;
 pub(crate) mod summary;

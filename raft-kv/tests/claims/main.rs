@@ -15,6 +15,7 @@ mod inputs;
 #[cfg(target_os = "linux")]
 mod late_addresses;
 mod limits;
+mod lost_directory;
 #[cfg(target_os = "linux")]
 mod memory;
 mod monitoring;

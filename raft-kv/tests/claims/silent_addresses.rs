@@ -92,6 +92,37 @@ async fn a_member_joins_past_an_address_that_accepts_connections_and_says_nothin
 }
 
 #[tokio::test]
+async fn a_member_returns_to_an_address_that_was_silent_although_the_next_has_another_cluster() {
+    if harness::needs::program("curl").is_none() {
+        return;
+    }
+    let sandbox = Sandbox::new();
+    let Some(machine) = machine(&sandbox).await else {
+        return;
+    };
+    let hosts = "127.0.1.1 a.test\n127.0.1.2 b.test\n127.0.9.1 c.test\n127.0.9.2 d.test\n";
+    fs::write(sandbox.path("hosts"), hosts).unwrap();
+    let other = "--initial-cluster c=http://c.test:2380,d=http://d.test:2380";
+    let members = [
+        ("a", "127.0.1.1", LIST),
+        ("b", "127.0.1.2", LIST),
+        ("c", "127.0.9.1", other),
+        ("d", "127.0.9.2", other),
+    ]
+    .map(|(name, host, list)| machine.start(&sandbox, name, &at(name, host, list)));
+    for member in &members {
+        member.logged(READY).await;
+    }
+    let [a, b, ..] = &members;
+    fs::write(sandbox.path("hosts"), format!("{hosts}127.0.9.1 b.test\n")).unwrap();
+    b.signal("STOP");
+    a.logged("belongs to cluster").await;
+    b.signal("CONT");
+    let retries = "--retry 30 --retry-delay 1 --retry-max-time 30 --noproxy *";
+    machine.run(&format!("curl --fail {retries} {}/health", a.client));
+}
+
+#[tokio::test]
 async fn gossip_uses_the_address_that_answers() {
     let sandbox = Sandbox::new();
     let Some(machine) = machine(&sandbox).await else {

@@ -6,7 +6,7 @@ use std::path::Path;
 
 use fs4::TryLockError;
 
-const NAME: &str = "lock";
+pub(super) const NAME: &str = "lock";
 
 /// A lock on a node's directory. No node can start there while it is held. The operating system
 /// releases it when the process ends.

@@ -4,6 +4,7 @@
 //! on a real directory ([`RealDirectory`]) and on a simulated one that loses power
 //! ([`crate::testing::SimulatedDirectory`]).
 
+mod location;
 mod lock;
 mod real;
 pub(crate) mod reserve;

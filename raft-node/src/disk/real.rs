@@ -4,13 +4,21 @@ use std::fs::{self, DirBuilder, File, OpenOptions};
 use std::io;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::Duration;
 
+use super::location::Location;
 use super::{DataFile, Directory};
 
-/// A directory in the operating system's file system.
+/// How often [`RealDirectory::lost`] checks the path.
+const CHECK_INTERVAL: Duration = Duration::from_millis(250);
+
+/// A directory in the operating system's file system. Its operations fail once it has been
+/// [moved or replaced](RealDirectory::locate). It stays open until all clones are dropped.
 #[derive(Clone, Debug)]
 pub struct RealDirectory {
     path: PathBuf,
+    location: Arc<Location>,
 }
 
 impl RealDirectory {
@@ -25,15 +33,48 @@ impl RealDirectory {
     }
 
     /// Uses the directory at `path`, which must exist.
-    pub(crate) fn existing(path: &Path) -> Self {
+    pub fn existing(path: &Path) -> Self {
         RealDirectory {
             path: path.to_owned(),
+            location: Arc::new(Location::of(path)),
         }
     }
 
     /// The path of the directory.
     pub fn path(&self) -> &Path {
         &self.path
+    }
+
+    /// Returns a path that leads to the directory now, even after a change of the working
+    /// directory. Call this right before you create, replace or delete a file there.
+    ///
+    /// # Errors
+    /// Fails if the directory has been deleted, moved or replaced, or if that has happened to the
+    /// node's lock file in it. On Windows, only a missing lock file is noticed.
+    pub fn locate(&self) -> io::Result<&Path> {
+        // The kind is not `NotFound`, which callers take for a file that was never written.
+        self.location.find().ok_or_else(|| {
+            io::Error::other(format!(
+                "{} or its files were deleted, moved or replaced while in use",
+                self.path.display()
+            ))
+        })
+    }
+
+    /// Waits until [`locate`](RealDirectory::locate) has failed twice in a row, which takes up to
+    /// half a second, and returns its error.
+    pub async fn lost(&self) -> io::Error {
+        // A symbolic link is missing for a moment while a script recreates it.
+        let mut has_failed = false;
+        loop {
+            tokio::time::sleep(CHECK_INTERVAL).await;
+            let directory = self.clone();
+            let check = tokio::task::spawn_blocking(move || directory.locate().err());
+            match check.await.unwrap_or_default() {
+                Some(error) if has_failed => return error,
+                error => has_failed = error.is_some(),
+            }
+        }
     }
 }
 
@@ -74,7 +115,7 @@ impl Directory for RealDirectory {
     type File = File;
 
     fn create(&self, name: &str, length: u64) -> io::Result<File> {
-        let path = self.path.join(name);
+        let path = self.locate()?.join(name);
         let file = private_file().truncate(true).open(path)?;
         if length > 0 {
             match fs4::FileExt::allocate(&file, length) {
@@ -88,13 +129,13 @@ impl Directory for RealDirectory {
     }
 
     fn open(&self, name: &str) -> io::Result<File> {
-        let path = self.path.join(name);
+        let path = self.locate()?.join(name);
         OpenOptions::new().read(true).write(true).open(path)
     }
 
     fn names(&self) -> io::Result<Vec<String>> {
         let mut names = Vec::new();
-        for entry in fs::read_dir(&self.path)? {
+        for entry in fs::read_dir(self.locate()?)? {
             let entry = entry?;
             // Skip names that are not valid Unicode: the node never creates such files.
             if let Ok(name) = entry.file_name().into_string()
@@ -107,15 +148,16 @@ impl Directory for RealDirectory {
     }
 
     fn rename(&self, from: &str, to: &str) -> io::Result<()> {
-        fs::rename(self.path.join(from), self.path.join(to))
+        let path = self.locate()?;
+        fs::rename(path.join(from), path.join(to))
     }
 
     fn remove(&self, name: &str) -> io::Result<()> {
-        fs::remove_file(self.path.join(name))
+        fs::remove_file(self.locate()?.join(name))
     }
 
     fn sync_names(&self) -> io::Result<()> {
-        sync_directory(&self.path)
+        sync_directory(self.locate()?)
     }
 
     fn describe(&self, name: &str) -> String {
@@ -123,7 +165,7 @@ impl Directory for RealDirectory {
     }
 
     fn available_space(&self) -> Option<u64> {
-        let space = fs4::statvfs(&self.path).ok()?;
+        let space = fs4::statvfs(self.locate().ok()?).ok()?;
         // Some file systems do not know their size, and report zeros.
         (space.total_space() > 0).then(|| space.available_space())
     }

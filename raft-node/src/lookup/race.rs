@@ -1,13 +1,15 @@
-//! Finds an address of a name that works, as in RFC 8305 ("Happy Eyeballs").
+//! Finds an address of a name that accepts a connection.
 //!
-//! The attempts start one after another, and overlap. An address that has been silent comes last
-//! next time. That also gets past one that accepts connections and then says nothing.
+//! The attempts start one after another in the resolver's order, and overlap. That cannot get past an
+//! address that accepts a connection and then says nothing, so such an address comes last for a few
+//! seconds. Any longer memory would outlast the fault, and keep a node from the address that works.
+//! While a link to a member is open, its address is known to work, and comes first.
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, ErrorKind};
 use std::net::SocketAddr;
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::time::Duration;
 
 use tokio::task::JoinSet;
@@ -19,11 +21,14 @@ const ATTEMPT_DELAY: Duration = Duration::from_millis(250);
 /// All attempts start within this time, so that a long list cannot use up the caller's timeout.
 const MAX_DELAY: Duration = Duration::from_millis(500);
 
+/// How long an address comes last after its connection has timed out.
+const DEMOTION_TIME: Duration = Duration::from_secs(5);
+
 /// The minimum time between two warnings about an address.
 const WARN_AGAIN: Duration = Duration::from_secs(600);
 
-/// The maximum number of silent addresses that are remembered.
-const MAX_SILENT: usize = 4096;
+/// The maximum number of entries in each of the maps below.
+const MAX_REMEMBERED: usize = 4096;
 
 /// The addresses that have been tried, each with its error unless it is silent.
 type Tried = BTreeMap<SocketAddr, Option<String>>;
@@ -33,14 +38,24 @@ tokio::task_local! {
     static TRIED: RefCell<Tried>;
 }
 
-struct Silence {
-    noticed: Instant,
-    next_warning: Instant,
+/// The address of a name at which a connection has last timed out.
+struct Demotion {
+    address: SocketAddr,
+    /// The time runs from the next attempt, because a caller may pause for longer than it lasts.
+    since: Option<Instant>,
 }
 
-fn silences() -> MutexGuard<'static, BTreeMap<(String, SocketAddr), Silence>> {
-    static ALL: Mutex<BTreeMap<(String, SocketAddr), Silence>> = Mutex::new(BTreeMap::new());
-    ALL.lock().unwrap_or_else(PoisonError::into_inner)
+static PREFERRED: Mutex<BTreeMap<String, Weak<SocketAddr>>> = Mutex::new(BTreeMap::new());
+static DEMOTIONS: Mutex<BTreeMap<String, Demotion>> = Mutex::new(BTreeMap::new());
+static NEXT_WARNINGS: Mutex<BTreeMap<(String, SocketAddr), Instant>> = Mutex::new(BTreeMap::new());
+
+/// Locks a map, and empties it if it is full.
+fn with_room<K, V>(map: &Mutex<BTreeMap<K, V>>) -> MutexGuard<'_, BTreeMap<K, V>> {
+    let mut map = map.lock().unwrap_or_else(PoisonError::into_inner);
+    if map.len() >= MAX_REMEMBERED {
+        map.clear();
+    }
+    map
 }
 
 /// Runs `attempt` for the addresses of `name`, and returns the first success. It has no time limit,
@@ -60,7 +75,15 @@ pub async fn race<T: Send + 'static, F: Future<Output = io::Result<T>> + Send + 
         publish([(only, None)].into());
         return attempt(only).await;
     }
-    addresses.sort_by_cached_key(|it| Some(silences().get(&(name.to_owned(), *it))?.noticed));
+    if let Some(preferred) = with_room(&PREFERRED).get(name).and_then(Weak::upgrade) {
+        addresses.sort_by_key(|it| *it != *preferred);
+    } else if let Some(Demotion { address, since }) = with_room(&DEMOTIONS).get_mut(name)
+        && since.get_or_insert_with(Instant::now).elapsed() < DEMOTION_TIME
+        && let Some(at) = addresses.iter().position(|it| it == address)
+    {
+        // Rotating gives each address its turn, even if several of them say nothing.
+        addresses.rotate_left(at + 1);
+    }
     let count = u32::try_from(addresses.len()).unwrap_or(u32::MAX);
     let delay = ATTEMPT_DELAY.min(MAX_DELAY / count.max(1));
     let (mut waiting, mut running) = (addresses.iter().copied(), JoinSet::new());
@@ -105,6 +128,19 @@ pub async fn race<T: Send + 'static, F: Future<Output = io::Result<T>> + Send + 
     }
 }
 
+/// The address that has accepted the connection, within [`report_timeout`].
+pub(crate) fn winner() -> Option<SocketAddr> {
+    let tried = TRIED.try_with(|it| it.borrow().clone()).ok()?;
+    tried.keys().next().copied().filter(|_| tried.len() == 1)
+}
+
+/// Puts this address of `name` first, until the result is dropped.
+pub(crate) fn prefer(name: &str, address: SocketAddr) -> Arc<SocketAddr> {
+    let address = Arc::new(address);
+    with_room(&PREFERRED).insert(name.to_owned(), Arc::downgrade(&address));
+    address
+}
+
 /// Runs `connecting`. If that returns `None`, reports the addresses for which it was waiting.
 pub(super) async fn report_timeout<T>(
     name: &str,
@@ -113,6 +149,10 @@ pub(super) async fn report_timeout<T>(
     let reporting = async {
         let output = connecting.await;
         if output.is_none() && name.parse::<SocketAddr>().is_err() {
+            if let Some(address) = winner() {
+                let since = None;
+                with_room(&DEMOTIONS).insert(name.to_owned(), Demotion { address, since });
+            }
             report(name, &TRIED.with(RefCell::take));
         }
         output
@@ -120,22 +160,14 @@ pub(super) async fn report_timeout<T>(
     TRIED.scope(RefCell::default(), reporting).await
 }
 
-/// Remembers the silent addresses, and logs a warning unless all of them were in a recent one.
+/// Logs a warning about the silent addresses, unless all of them were in a recent one.
 fn report(name: &str, tried: &Tried) {
     let (now, mut is_news) = (Instant::now(), false);
     for (address, _) in tried.iter().filter(|(_, error)| error.is_none()) {
-        let mut silences = silences();
-        if silences.len() >= MAX_SILENT {
-            silences.clear();
-        }
-        let silence = silences.entry((name.to_owned(), *address));
-        let silence = silence.or_insert(Silence {
-            noticed: now,
-            next_warning: now,
-        });
-        silence.noticed = now;
-        if silence.next_warning <= now {
-            (silence.next_warning, is_news) = (now + WARN_AGAIN, true);
+        let mut warnings = with_room(&NEXT_WARNINGS);
+        let next = warnings.entry((name.to_owned(), *address)).or_insert(now);
+        if *next <= now {
+            (*next, is_news) = (now + WARN_AGAIN, true);
         }
     }
     if is_news {

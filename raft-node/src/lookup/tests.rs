@@ -90,3 +90,17 @@ async fn an_overdue_first_lookup_fails_attempts_until_it_ends() {
     let (_answer, ask) = held();
     assert_eq!(resolver.try_resolve("a:7", ask).await.unwrap(), at(1, 7));
 }
+
+#[tokio::test]
+async fn an_address_is_preferred_only_while_it_is_in_use() {
+    let addresses = [at(1, 7), at(2, 7)].concat();
+    let connect = || {
+        race("in-use:7", addresses.clone(), |it| {
+            std::future::ready(Ok(it))
+        })
+    };
+    let link = prefer("in-use:7", addresses[1]);
+    assert_eq!(connect().await.unwrap(), addresses[1]);
+    drop(link);
+    assert_eq!(connect().await.unwrap(), addresses[0]);
+}

@@ -19,7 +19,6 @@
 use std::collections::BTreeMap;
 use std::fs;
 use std::io::Write;
-use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -29,10 +28,13 @@ use tokio::time::sleep;
 
 use super::changes::Membership;
 use crate::control::Control;
-use crate::disk::private_file;
+use crate::disk::{Directory, RealDirectory};
+use crate::lookup::has_several_addresses;
 use crate::start_error::{StartError, StartErrorKind};
 use crate::store::Stable;
-use crate::transport::{Host, Local, Peer, Question, Reply, Survey, Transport, ask, probe, survey};
+use crate::transport::{
+    Host, Local, Peer, Question, Reply, Survey, Transport, ask_if_supported, probe, survey,
+};
 
 /// The pause between two comparisons. It is shorter than an election timeout, so a node usually
 /// stops before another cluster that starts later has a leader.
@@ -57,7 +59,7 @@ pub(super) const MAX_UNLISTED: usize = 64;
 pub(crate) struct Comparison<T> {
     pub(crate) transport: T,
     pub(crate) local: Arc<Local>,
-    pub(crate) directory: PathBuf,
+    pub(crate) directory: RealDirectory,
     pub(crate) tick: Duration,
     /// Whether the operator has chosen the node's port. A port that the system has chosen may have
     /// belonged to any other node.
@@ -126,7 +128,7 @@ impl<T: Transport> Comparison<T> {
                     "waiting for {rival}, which belonged to another cluster when it last answered. \
                      Start it with an empty directory. If that cluster is gone for good, delete {} \
                      and restart this node",
-                    self.directory.join(RIVALS).display()
+                    self.directory.describe(RIVALS)
                 );
             }
             sleep(PAUSE_TICKS * self.tick).await;
@@ -164,7 +166,7 @@ impl<T: Transport> Comparison<T> {
                      cluster, start this node with an empty directory, and let it join. To run a \
                      separate cluster, first remove the member from that one, or stop its nodes \
                      and empty their directories",
-                        self.directory.display()
+                        self.directory.path().display()
                     ),
                 ));
             }
@@ -211,6 +213,11 @@ impl<T: Transport> Comparison<T> {
             .retain(|_, peer| matches!(peer, Peer::Member { is_starting, .. } if !*is_starting));
         let mut members = membership.reachable().await;
         let shared = membership.shared.borrow().clone();
+        // A probe takes two connections, which may have reached a member and a stranger.
+        found.peers.retain(|address, peer| {
+            let is_own = shared.members.values().any(|it| peer.member() == Some(it));
+            !(is_own && has_several_addresses(address))
+        });
         members.extend(&shared.conf_state.voters);
         // Without a leader, the node cannot accept writes, and may not know all members yet.
         let is_minority = shared.leader.is_some() && 2 * members.len() <= found.size;
@@ -222,12 +229,17 @@ impl<T: Transport> Comparison<T> {
         self.judge(&found, stored, is_minority).await
     }
 
-    /// Whether the cluster of the node at `address` has a member, or a place for one, at an address
-    /// that leads to this node.
-    async fn is_expected_by(&self, address: &str) -> bool {
+    /// Whether the cluster of `peer` has a member, or a place for one, at an address that leads to
+    /// this node. By now, `address` may lead to another node, whose answer does not count.
+    async fn is_expected_by(&self, address: &str, peer: &Peer) -> bool {
         let hello = self.local.hello_to_probe();
-        let Ok(Reply::View(Some(view))) =
-            ask(&self.transport, address, &hello, &Question::Admission).await
+        let Ok(Some(Reply::View(Some(view)))) = ask_if_supported(
+            &self.transport,
+            (address, peer),
+            &hello,
+            &Question::Admission,
+        )
+        .await
         else {
             return false;
         };
@@ -259,9 +271,11 @@ impl<T: Transport> Comparison<T> {
                 others.push(format!("{address} belongs to cluster {cluster:016x}"));
                 running.extend((!is_starting).then_some(address.as_str()));
                 let mut members = stored.into_iter().flatten();
-                replaced +=
-                    usize::from(members.any(|(_, it)| it == address || *it == member.address));
-                list_counts = list_counts || !is_starting && self.is_expected_by(address).await;
+                let is_stored = members.any(|(_, it)| it == address || *it == member.address);
+                // The member may only be unreachable at another address of its name.
+                replaced += usize::from(is_stored && !has_several_addresses(address));
+                list_counts =
+                    list_counts || !is_starting && self.is_expected_by(address, peer).await;
             }
         }
         let is_outnumbered = match stored {
@@ -281,7 +295,7 @@ impl<T: Transport> Comparison<T> {
              to keep, and start every other node with an empty directory, so that it joins that \
              cluster. Restore a backup on one node only, after stopping all nodes. If the list of \
              peers is out of date, correct it",
-                self.directory.display(),
+                self.directory.path().display(),
                 others.join(" and ")
             ),
         ))
@@ -319,20 +333,19 @@ pub(crate) async fn check_twin<T: Transport>(
     }
 }
 
-fn read_rivals(directory: &Path) -> Vec<String> {
-    let text = fs::read_to_string(directory.join(RIVALS)).unwrap_or_default();
+fn read_rivals(directory: &RealDirectory) -> Vec<String> {
+    let text = fs::read_to_string(directory.path().join(RIVALS)).unwrap_or_default();
     text.lines().map(String::from).collect()
 }
 
-fn remember_rivals(directory: &Path, addresses: &[&str]) {
-    let path = directory.join(RIVALS);
-    let file = private_file().truncate(true).open(&path);
+fn remember_rivals(directory: &RealDirectory, addresses: &[&str]) {
+    let file = directory.create(RIVALS, 0);
     if let Err(error) = file.and_then(|mut it| writeln!(it, "{}", addresses.join("\n"))) {
-        tracing::warn!("cannot write {}: {error}", path.display());
+        tracing::warn!("cannot write {}: {error}", directory.describe(RIVALS));
     }
 }
 
-fn forget_rivals(directory: &Path) {
+fn forget_rivals(directory: &RealDirectory) {
     // The file rarely exists. If it stays, the next start only compares more strictly.
-    let _ = fs::remove_file(directory.join(RIVALS));
+    let _ = directory.remove(RIVALS);
 }

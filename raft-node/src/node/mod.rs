@@ -20,7 +20,7 @@ mod waiting;
 
 use std::collections::BTreeMap;
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use raft_kernel::{NodeId, Role};
@@ -31,6 +31,7 @@ use crate::codec;
 use crate::control::{Ask, Control, Status};
 use crate::core::{Error, Leadership, Reason};
 use crate::counters::{Counters, Tally};
+use crate::disk::RealDirectory;
 use crate::divergence::Findings;
 use crate::machine::{Machine, encoding};
 use crate::membership::changes::Membership;
@@ -95,6 +96,8 @@ pub struct Node<M: Machine> {
     listed: watch::Sender<Vec<String>>,
     local: Arc<Local>,
     listening: Arc<str>,
+    /// A handle to a stopped node must not keep its volume from being unmounted.
+    directory: Weak<RealDirectory>,
     patience: Duration,
 }
 
@@ -115,12 +118,18 @@ impl<M: Machine> Clone for Node<M> {
             listed: self.listed.clone(),
             local: Arc::clone(&self.local),
             listening: Arc::clone(&self.listening),
+            directory: self.directory.clone(),
             patience: self.patience,
         }
     }
 }
 
 impl<M: Machine> Node<M> {
+    /// The directory that the node has opened, or `None` once the node has stopped.
+    pub fn directory(&self) -> Option<RealDirectory> {
+        self.directory.upgrade().map(Arc::unwrap_or_clone)
+    }
+
     /// Proposes a command like [`propose`](Node::propose), but accepts up to
     /// [`MAX_LARGE_COMMAND`](crate::MAX_LARGE_COMMAND) bytes. Heartbeats wait while such a command
     /// is sent, so the network must carry it well within an election timeout.

@@ -16,7 +16,8 @@ impl<M: Machine> Node<M> {
     /// ignore the message, for example because its term is stale.
     ///
     /// Raft tolerates lost, late and duplicate messages, but not forged ones. The caller must make
-    /// sure that the message comes from a member of this cluster.
+    /// sure that the message comes from a member of this cluster. Deliver a `Propose` at most
+    /// once: sessions filter out a repeated command, but not a repeated change of the members.
     ///
     /// # Errors
     /// [`Reason::Impossible`] if the message is addressed to another node, comes from this node or

@@ -13,10 +13,10 @@ use super::driver::{Channels, Driver, NodeCore};
 use super::reading::Read;
 use super::state_check::StateCheck;
 use super::state_machine::StateMachine;
-use super::threads;
+use super::threads::{self, Done};
 use super::{Node, asking};
 use crate::control::{Ask, SharedState};
-use crate::disk::Lock;
+use crate::disk::{Lock, RealDirectory};
 use crate::divergence::{Findings, OnDivergence};
 use crate::machine::Machine;
 use crate::membership::admission::Policy;
@@ -26,6 +26,7 @@ use crate::membership::background::{
 use crate::membership::changes::Membership;
 use crate::replica::Member;
 use crate::start_error::{StartError, failed};
+use crate::stop::{StopKind, StopReason};
 use crate::store::LogStore;
 use crate::store::open::Stores;
 use crate::transport::{Accepting, Inbox, Links, Local, SendingSnapshots, Transport};
@@ -36,11 +37,13 @@ const REQUESTS: usize = 4096;
 
 impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
     /// Starts the threads and tasks of the node.
+    #[expect(clippy::too_many_lines, reason = "it only connects the parts")]
     pub(super) fn run(
         self,
         (opened, lock): (Opened<M, S>, Lock),
         (local, listener, listening): (Arc<Local>, T::Listener, Arc<str>),
         contacts: BTreeMap<NodeId, String>,
+        directory: RealDirectory,
     ) -> Result<Node<M>, StartError> {
         let (core, applying) = (opened.core, opened.applying);
         let (disk_writer, snapshots, peers) = (opened.disk_writer, opened.snapshots, opened.peers);
@@ -55,6 +58,8 @@ impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
         let (leadership, current_leadership) = watch::channel(core.leadership());
         let (findings, current_findings) = watch::channel(Findings::default());
 
+        let directory = Arc::new(directory);
+        let watching = stop_if_lost(Arc::clone(&directory), reports.clone());
         let (disk_reports, sync_times) = (reports.clone(), disk_writer.sync_times());
         let (upkeep, tally, feed) = (disk_writer.upkeep(), applying.tally(), applying.feed());
         // The directory is unlocked once no thread uses it, no matter how the node stops.
@@ -119,7 +124,8 @@ impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
         };
         let (introductions, to_contact) = mpsc::channel(16);
         let listed = watch::Sender::new(self.listed());
-        let helpers = self.spawn_helpers(accepting, listener, (to_contact, listed.subscribe()));
+        let addresses = (to_contact, listed.subscribe());
+        let helpers = self.spawn_helpers(accepting, listener, addresses, &directory);
         let ask = asking(self.transport.clone(), Arc::clone(&local));
         let check = self.spawn_state_check(local.id, &membership, &ask);
         let channels = Channels {
@@ -128,7 +134,8 @@ impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
             control: controlled,
             done,
         };
-        let helpers = helpers.into_iter().chain(check).collect();
+        let helpers = helpers.into_iter().chain(check);
+        let helpers = helpers.chain([tokio::spawn(watching)]).collect();
         tokio::spawn(run_to_end(driver.run(channels), helpers, threads, lock));
         Ok(Node {
             requests,
@@ -145,6 +152,7 @@ impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
             inbox,
             local,
             listening,
+            directory: Arc::downgrade(&directory),
             // Longer than the core's timeout, so that the core's more specific error arrives first.
             patience: self.patience + 2 * self.tick,
         })
@@ -168,6 +176,7 @@ impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
         accepting: Accepting<Membership, S::Snapshots>,
         listener: T::Listener,
         (to_contact, listed): (mpsc::Receiver<String>, watch::Receiver<Vec<String>>),
+        directory: &RealDirectory,
     ) -> [tokio::task::JoinHandle<()>; 6] {
         let transport = || self.transport.clone();
         let local = || Arc::clone(&accepting.local);
@@ -184,7 +193,7 @@ impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
                 self.listed(),
             )),
             tokio::spawn(
-                self.comparison(&local())
+                self.comparison(&local(), directory)
                     .keep_comparing(membership(), listed),
             ),
             tokio::spawn(become_voter(membership(), local(), self.replace)),
@@ -192,6 +201,16 @@ impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
             tokio::spawn(accepting.run(transport(), listener)),
         ]
     }
+}
+
+/// Stops the node once its path no longer leads to its directory.
+async fn stop_if_lost<O, R>(
+    directory: Arc<RealDirectory>,
+    reports: mpsc::UnboundedSender<Done<O, R>>,
+) {
+    let error = directory.lost().await;
+    let why = format!("{error}, so a restart would not find this node's writes");
+    let _ = reports.send(Done::Failed(StopReason::new(StopKind::Storage, why)));
 }
 
 /// Opens connections to the members. Tries the addresses in the log as well as those in `contacts`.

@@ -27,7 +27,7 @@ use crate::replica::Member;
 use crate::start_error::{StartError, StartErrorKind, failed, unusable};
 use crate::store::charter::{Ballots, Charter};
 use crate::store::open::{OpenStores, Stores};
-use crate::store::{PeerStore, Stable, StableStore, StoreError, token};
+use crate::store::{PeerStore, Stable, StableStore, StoreError, layout, token};
 use crate::transport::{
     Claims, Local, LocalVersions, NO_ADDRESS, Phase, Starting, Traffic, Transport,
 };
@@ -49,13 +49,7 @@ impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
     /// refuses the node, if its [peers](Builder::peer) belong to another cluster, or if a copy of
     /// the node is running.
     pub async fn start(self) -> Result<Node<M>, StartError> {
-        // Creates missing parent directories too, and makes them durable.
-        RealDirectory::open(&self.directory).map_err(|error| {
-            let what = format!("cannot use {}", self.directory.display());
-            unusable(StoreError::about(what, &error))
-        })?;
-        let lock = Lock::take(&self.directory)
-            .map_err(|why| StartError::new(StartErrorKind::Locked, why))?;
+        let (directory, lock) = self.lock_directory()?;
         let mut stores = self.stores.open(&self.directory).map_err(unusable)?;
         let known = stores.stable.load().map_err(unusable)?;
 
@@ -110,7 +104,8 @@ impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
                 saved
             } else {
                 if self.join.is_empty() && self.bootstrap_with.is_empty() {
-                    self.comparison(&local(0, 0)).before_founding().await?;
+                    let comparison = self.comparison(&local(0, 0), &directory);
+                    comparison.before_founding().await?;
                 }
                 let joiner = self.joiner();
                 let begun = joiner.begin((&mut stores.stable, known), &member, (&phase, asked));
@@ -131,7 +126,7 @@ impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
             let local = local(saved.identity.cluster, saved.identity.node);
             let opened = self.open_core((stores, lock), saved, &local).await?;
             if resumed.is_some() {
-                let (comparison, listed) = (self.comparison(&local), self.listed());
+                let (comparison, listed) = (self.comparison(&local, &directory), self.listed());
                 let Opened {
                     applying, policy, ..
                 } = &opened.0;
@@ -144,10 +139,32 @@ impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
         };
         let prepared: Result<_, StartError> = tokio::select! {
             prepared = Box::pin(prepare) => prepared,
+            error = directory.lost() => Err(unusable(StoreError::new(error))),
             never = answer_probes(&self.transport, &mut listener, starting) => match never {},
         };
         let (opened, local) = prepared?;
-        self.run(opened, (local, listener, listening), contacts)
+        self.run(opened, (local, listener, listening), contacts, directory)
+    }
+
+    fn lock_directory(&self) -> Result<(RealDirectory, Lock), StartError> {
+        let has = |name| self.directory.join(name).exists();
+        if has("member/snap/db") && !has(layout::IDENTITY) {
+            let why = format!(
+                "{} holds the data of another service, raft-kv or etcd; each node needs its own \
+                 directory",
+                self.directory.display()
+            );
+            return Err(StartError::new(StartErrorKind::Incompatible, why));
+        }
+        // Creates missing parent directories too, and makes them durable.
+        RealDirectory::open(&self.directory).map_err(|error| {
+            let what = format!("cannot use {}", self.directory.display());
+            unusable(StoreError::about(what, &error))
+        })?;
+        let lock = Lock::take(&self.directory)
+            .map_err(|why| StartError::new(StartErrorKind::Locked, why))?;
+        // The lock file helps to identify the directory, and may not have existed before.
+        Ok((RealDirectory::existing(&self.directory), lock))
     }
 
     fn connect_timeout(&self) -> Duration {
@@ -186,11 +203,15 @@ impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
         }
     }
 
-    pub(super) fn comparison(&self, local: &Arc<Local>) -> Comparison<T> {
+    pub(super) fn comparison(
+        &self,
+        local: &Arc<Local>,
+        directory: &RealDirectory,
+    ) -> Comparison<T> {
         Comparison {
             transport: self.transport.clone(),
             local: Arc::clone(local),
-            directory: self.directory.clone(),
+            directory: directory.clone(),
             tick: self.tick,
             has_fixed_address: self.advertise.is_some() || !self.listen.ends_with(":0"),
         }

@@ -25,7 +25,7 @@
 //! | `peers.txt` | the addresses of the members; you can edit it while the node is stopped |
 //! | `other-cluster.txt` | exists only after the node has refused to run: the peers that belonged to another cluster. The node does not start while they are silent |
 //! | `types` | describes the types of a `StateMachine`, so that a changed program does not misread data of version 1. It may hold [some commands](crate::upgrades#version-1) as examples |
-//! | `lock` | prevents a second process from using the directory |
+//! | `lock` | prevents a second process from using the directory. A running node stops if it is deleted |
 //!
 //! A state machine can add its own files. The format of each file is documented in the module that
 //! writes it. After a crash, a torn last write is detected and dropped. This is safe, because it
@@ -39,6 +39,21 @@
 //!
 //! Snapshots are written, sent and read in chunks. Transferring a 2 GiB state to a new member took
 //! 6 MB of memory in each process (`cargo bench -p raft-node --bench snapshot -- 2`).
+//!
+//! # A directory that is gone, or is not ours
+//!
+//! A node stops with `StopKind::Storage` if its directory is deleted, emptied, moved or replaced.
+//! That takes about half a second, during which it still acknowledges writes. They are in the
+//! directory that was moved aside, or are lost with a deleted one. The node does not notice that a
+//! single file other than `lock` is deleted. On Windows, it notices only that `lock` is missing.
+//!
+//! The node checks the path right before it creates, replaces or deletes a file. So it leaves a new
+//! directory alone, unless that appears between the check and the operation, or during the start. A
+//! state machine with files of its own can do the same with `disk::RealDirectory::locate`.
+//!
+//! A node refuses a directory whose snapshot or first command it cannot read, as with that of
+//! another service. By then, it has only written its process id to `lock`, cleaned up after a crash,
+//! and called `Machine::open`. It cannot recognize another service whose data fits its own types.
 //!
 //! # A full disk
 //!

@@ -94,10 +94,19 @@ impl<D: Directory> StableFile<D> {
         if let Some((saved, stable)) = file.read()? {
             file.saved = saved;
             // If an earlier write failed, the data just read may exist only in the page cache.
-            // Write it again to make it durable.
-            file.save(&stable)?;
+            // Write it again to make it durable. The bytes stay the same, because the node may yet
+            // refuse this directory.
+            let written = file.overwrite(&encode(saved, &stable));
+            written.map_err(|error| file.failed("write", &error))?;
         }
         Ok(file)
+    }
+
+    /// Writes the copy with the current number into the existing file.
+    fn overwrite(&self, bytes: &[u8]) -> io::Result<()> {
+        let file = self.directory.open(NAME)?;
+        file.write_at(bytes, self.saved % 2 * DISTANCE)?;
+        file.sync()
     }
 
     /// Reads the file without changing anything. Returns `None` if there is none.
@@ -206,9 +215,7 @@ impl<D: Directory> StableStore for StableFile<D> {
         let bytes = encode(self.saved, stable);
         let write = || {
             if self.saved > 1 {
-                let file = self.directory.open(NAME)?;
-                file.write_at(&bytes, self.saved % 2 * DISTANCE)?;
-                return file.sync();
+                return self.overwrite(&bytes);
             }
             // Write both copies before renaming the file into place.
             let file = self.directory.create(UNFINISHED, 2 * DISTANCE)?;

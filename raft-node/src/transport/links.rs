@@ -21,7 +21,7 @@ use super::incoming::{Arrival, Inbox};
 use super::probe::Claims;
 use super::stream::{FrameReader, FrameWriter, StreamError};
 use super::{LocalVersions, PeerTraffic, Traffic, Transport, Versions};
-use crate::lookup::timeout_after_lookup;
+use crate::lookup::{self, timeout_after_lookup};
 use crate::replica::Member;
 
 /// The maximum number of announced addresses to remember. A member announces its current address
@@ -343,8 +343,10 @@ impl<T: Transport> Task<T> {
                     writer,
                     member,
                     versions,
+                    resolved,
                     ..
                 }) => {
+                    let _preferred = resolved.map(|it| lookup::prefer(address, it));
                     self.wanted_version
                         .store(versions.wanted, Ordering::Relaxed);
                     tracing::debug!("connected to node {} at {address}", self.id);
@@ -505,6 +507,8 @@ pub(crate) struct Opened<S> {
     pub(crate) id: NodeId,
     pub(crate) member: Member,
     versions: Versions,
+    /// The address that the peer's name has led to, if the transport uses [`lookup::race`].
+    resolved: Option<std::net::SocketAddr>,
 }
 
 /// Connects to a node, and exchanges the hello.
@@ -571,9 +575,10 @@ async fn greet<T: Transport>(
     address: &str,
     hello: &Hello,
 ) -> Result<Opened<T::Stream>, Ungreeted> {
-    let mut versions = None;
+    let (mut versions, mut resolved) = (None, None);
     let opening = async {
         let (read, write) = split(transport.connect(address).await?);
+        resolved = lookup::winner();
         let (mut reader, mut writer) = (FrameReader::new(read), FrameWriter::new(write));
         writer.hello(hello).await?;
         let mut answer = reader.next::<HelloAnswer>().await;
@@ -615,6 +620,7 @@ async fn greet<T: Transport>(
                 id,
                 member,
                 versions: versions.unwrap_or_default(),
+                resolved,
             });
         }
     };

@@ -82,8 +82,10 @@ pub trait Transport: Clone + Send + Sync + 'static {
 /// first answer. After that, it waits 250 ms, and then uses the previous one. A slower lookup goes
 /// on, and serves the next attempt.
 ///
-/// If a name has several addresses, the attempts overlap, as in RFC 8305. They start at most 250 ms
-/// apart, and all within about half a second. A silent address is logged, and comes last next time.
+/// If a name has several addresses, the attempts overlap, and the first connection wins. They start
+/// in the resolver's order, at most 250 ms apart, and all within about half a second. A silent
+/// address is logged. If it has accepted the connection, it comes last for five seconds. The
+/// address at which a member is connected comes first.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Tcp;
 

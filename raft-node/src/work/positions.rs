@@ -6,7 +6,6 @@
 
 use std::collections::BTreeSet;
 use std::io::Write;
-use std::path::Path;
 use std::{fs, io};
 
 use bytes::Bytes;
@@ -68,16 +67,22 @@ fn reads_alike<M: Machine>((by_position, by_name): &Example) -> bool {
     alike == Ok(true)
 }
 
-/// Compares the types of `M` with the recorded ones, and records them if they are compatible.
-/// Returns what collects the examples, or why `M` must not read anything by position.
-pub(super) fn compare<M: Machine>(
-    directory: &Path,
-) -> Result<Option<Observer<M::Command>>, String> {
+/// Types that are compatible with the recorded ones.
+pub(super) struct Compatible {
+    directory: RealDirectory,
+    now: [Schema; 3],
+    is_recorded: bool,
+    examples: Vec<Example>,
+}
+
+/// Compares the types of `M` with the recorded ones. The error says why `M` must not read anything
+/// by position.
+pub(super) fn compare<M: Machine>(directory: &RealDirectory) -> Result<Option<Compatible>, String> {
     let Some(now) = schemas::<M>() else {
         return Ok(None);
     };
-    let bytes = fs::read(directory.join(NAME)).unwrap_or_default();
-    let (before, mut examples): (Option<[Schema; 3]>, Vec<Example>) =
+    let bytes = fs::read(directory.path().join(NAME)).unwrap_or_default();
+    let (before, examples): (Option<[Schema; 3]>, Vec<Example>) =
         match (codec::decode(&bytes), codec::decode(&bytes)) {
             (Ok((1_u32, before)), _) => (Some(before), Vec::new()),
             (_, Ok((VERSION, before, examples))) => (Some(before), examples),
@@ -90,15 +95,25 @@ pub(super) fn compare<M: Machine>(
         let name = std::any::type_name::<M::Command>();
         return Err(explain(&format!("a stored `{name}` would be misread")));
     }
-    if before.as_ref() != Some(&now) {
-        record(directory, &now, &examples);
+    Ok(Some(Compatible {
+        directory: directory.clone(),
+        is_recorded: before.as_ref() == Some(&now),
+        now,
+        examples,
+    }))
+}
+
+/// Records the types, and returns what collects the examples.
+pub(super) fn adopt<M: Machine>(types: Compatible) -> Option<Observer<M::Command>> {
+    let (directory, now, mut examples) = (types.directory, types.now, types.examples);
+    if !types.is_recorded {
+        record(&directory, &now, &examples);
     }
     if !now[0].has_gaps() {
-        return Ok(None);
+        return None;
     }
-    let directory = directory.to_owned();
     let mut seen: BTreeSet<u64> = examples.iter().flat_map(|it| named::forms(&it.1)).collect();
-    Ok(Some(Box::new(move |bytes, command| {
+    Some(Box::new(move |bytes, command| {
         if examples.len() >= MAX_EXAMPLES || bytes.len() > MAX_EXAMPLE {
             return;
         }
@@ -112,19 +127,19 @@ pub(super) fn compare<M: Machine>(
             examples.push(example);
             record(&directory, &now, &examples);
         }
-    })))
+    }))
 }
 
 /// The node works without the file, so a full disk must not stop it.
-fn record(directory: &Path, schemas: &[Schema; 3], examples: &[Example]) {
+fn record(directory: &RealDirectory, schemas: &[Schema; 3], examples: &[Example]) {
     if let Err(error) = write(directory, schemas, examples) {
-        tracing::warn!("cannot write {}: {error}", directory.join(NAME).display());
+        tracing::warn!("cannot write {}: {error}", directory.describe(NAME));
     }
 }
 
-fn write(directory: &Path, schemas: &[Schema; 3], examples: &[Example]) -> io::Result<()> {
-    let mut file = RealDirectory::existing(directory).create(UNFINISHED, 0)?;
+fn write(directory: &RealDirectory, schemas: &[Schema; 3], examples: &[Example]) -> io::Result<()> {
+    let mut file = directory.create(UNFINISHED, 0)?;
     codec::write(&(VERSION, schemas, examples), &mut file)?;
     file.flush().and_then(|()| file.sync_all())?;
-    fs::rename(directory.join(UNFINISHED), directory.join(NAME))
+    directory.rename(UNFINISHED, NAME)
 }

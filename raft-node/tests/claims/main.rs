@@ -7,6 +7,7 @@ mod backups;
 mod beginning;
 mod cluster;
 mod counters;
+mod directory;
 mod divergence;
 mod failover;
 mod founding;

@@ -147,10 +147,9 @@ async fn data_by_position_is_never_misread_and_can_be_converted() {
     assert_eq!(error.kind(), StartErrorKind::Incompatible);
     assert!(error.to_string().contains("`Deposit` has moved"), "{error}");
     // Nor does it help to change the version together with the types.
-    let one = start::<Once<Changed<2>>>(&site, "one").await;
-    let why = one.stopped().await.to_string();
+    let started = site.node_with::<Once<Changed<2>>>("one").start().await;
+    let why = started.err().unwrap().to_string();
     assert!(why.contains("`Deposit` has moved"), "{why}");
-    one.stop().await;
 
     let one = start::<Once<Account<2>>>(&site, "one").await;
     let retry = one.propose(keyed(Order::Deposit { euros: 5 }, "a")).await;

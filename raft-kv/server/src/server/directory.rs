@@ -66,6 +66,11 @@ pub enum DirectoryError {
          rename all of `member`"
     )]
     NoStore(PathBuf),
+    /// It belongs to another program that is built on `raft-node`.
+    #[error(
+        "{0} holds the data of another service. Choose a new or empty directory with --data-dir"
+    )]
+    OtherService(PathBuf),
 }
 
 /// Whether the member in the data directory already belongs to a cluster.
@@ -78,9 +83,15 @@ pub fn has_member(directory: &Path) -> bool {
 /// `snap` only after its identity.
 ///
 /// # Errors
-/// Fails if there is data of two members, a database without a log, or a log without a database.
+/// Fails if there is data of two members or of another service, a database without a log, or a log
+/// without a database.
 pub fn has_etcd_data(data: &Path) -> Result<bool, DirectoryError> {
     let has = |name: &str| data.join(name).exists();
+    // A node writes `types` only for a state that it serializes itself.
+    let stores = ["store.redb", "snap/db", "member/snap/db"];
+    if has(IDENTITY) && has("types") && !stores.into_iter().any(has) {
+        return Err(DirectoryError::OtherService(data.to_owned()));
+    }
     let is_ours = has("member/vote") || layout::has_joined(&data.join("member"));
     // `upgrade.in` has the files of a flat directory that is being moved.
     if (has(IDENTITY) || has("upgrade.in/vote")) && (is_ours || has("member/snap")) {

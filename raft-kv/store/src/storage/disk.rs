@@ -39,6 +39,7 @@ enum Operation<B> {
 #[derive(Debug, Default)]
 struct Overlay {
     /// The newest write at each offset. The database reads a page as it wrote it, in one piece.
+    /// `StorageBackend` does not promise that, so check it when you update `redb`.
     pages: HashMap<u64, Bytes>,
     length: Option<u64>,
 }

@@ -3,7 +3,7 @@
 use std::fs::{self, OpenOptions};
 use std::io::{self, ErrorKind};
 use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::sync::atomic::AtomicU64;
 use std::sync::{Arc, OnceLock, RwLock, RwLockWriteGuard};
 
@@ -19,6 +19,7 @@ use crate::locks::{read, write};
 use crate::memory::Memory;
 use crate::storage::counts::Counts;
 use crate::storage::disk::{Backend, Disk, Reserve, SavedChecksums, is_full};
+use crate::storage::path::StorePath;
 use crate::storage::pins::Pins;
 
 /// What to do about a damaged file.
@@ -81,7 +82,7 @@ pub(crate) struct File {
     pub(crate) has_opened_quickly: bool,
     pub(crate) counts: Counts,
     /// The path and a handle, unless the file is only in memory.
-    location: Option<(PathBuf, fs::File)>,
+    location: Option<(StorePath, fs::File)>,
     /// The number of bytes that cleaning has written.
     pub(crate) bytes_cleaned: AtomicU64,
     /// For each read transaction, the value of `bytes_cleaned` at its start.
@@ -122,7 +123,7 @@ impl File {
     /// the file has, or will have when it is complete.
     pub(crate) fn open(
         at: &Path,
-        path: &Path,
+        path: &StorePath,
         memory: Memory,
         status: &Status,
     ) -> io::Result<File> {
@@ -141,7 +142,7 @@ impl File {
                 }
             };
             let mut file = File::on(disk, saved, memory, status.clone())?;
-            file.location = Some((path.to_owned(), handle));
+            file.location = Some((path.clone(), handle));
             Ok(file)
         };
         // Whatever keeps the file from opening quickly, only a full check can say if it is damage.
@@ -177,14 +178,14 @@ impl File {
 
     /// Saves the checksums beside the file from now on. The file must have its final name.
     pub(crate) fn keep_checksums(&self) {
-        if let Some(path) = self.path() {
-            self.disk.keep_checksums(path);
+        if let Some(Ok(path)) = self.path().map(StorePath::locate) {
+            self.disk.keep_checksums(&path);
         }
     }
 
     /// `None` if the file is only in memory.
-    pub(crate) fn path(&self) -> Option<&Path> {
-        self.location.as_ref().map(|(path, _)| path.as_path())
+    pub(crate) fn path(&self) -> Option<&StorePath> {
+        self.location.as_ref().map(|(path, _)| path)
     }
 
     /// The space that the file occupies, in bytes. Its length can be twice as large, because the
@@ -278,7 +279,8 @@ impl File {
     }
 
     fn name(&self, error: &io::Error) -> io::Error {
-        named(self.path().unwrap_or(Path::new("the store")), error)
+        let path = self.path().map_or(Path::new("the store"), |it| &it.given);
+        named(path, error)
     }
 
     /// Records damage, unless some is known already. Returns the error for the first damage.

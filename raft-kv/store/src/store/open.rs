@@ -16,6 +16,7 @@ use crate::memory::Memory;
 use crate::reader::{Shared, View};
 use crate::state::State;
 use crate::storage::file::{File, Status, failed, named, rename};
+use crate::storage::path::StorePath;
 use crate::storage::repair::repair;
 use crate::storage::tables::{
     ATTACHED, CHANGES, DENSE_FORMAT, EXTRAS, FORMAT, LEASES, META, PIECES, Saved, create_tables,
@@ -54,7 +55,7 @@ fn open_existing(path: &Path, memory: Memory) -> io::Result<File> {
         let message = "the file is empty";
         return Err(io::Error::new(io::ErrorKind::InvalidData, message));
     }
-    File::open(path, path, memory, &Status::default())
+    File::open(path, &StorePath::new(path), memory, &Status::default())
 }
 
 /// Whether a file is a new database, or that of a store.

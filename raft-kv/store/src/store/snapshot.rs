@@ -155,19 +155,19 @@ impl Store {
         let view = match self.file.path() {
             None => fill(File::in_memory(memory, status)?)?,
             Some(path) => {
-                let new = path.with_extension(RESTORING);
+                let new = || path.locate().map(|it| it.with_extension(RESTORING));
                 let replace = || {
-                    fs::write(&new, b"")?;
-                    let view = fill(File::open(&new, path, memory, &status)?)?;
-                    rename(&new, path)?;
+                    fs::write(new()?, b"")?;
+                    let view = fill(File::open(&new()?, path, memory, &status)?)?;
+                    rename(&new()?, &path.locate()?)?;
                     view.state.saved.file.keep_checksums();
                     Ok(view)
                 };
                 replace().map_err(|error: io::Error| {
-                    let _ = fs::remove_file(&new);
+                    let _ = new().and_then(fs::remove_file);
                     // Other errors are those of the snapshot, not of the file.
                     if is_full(&error) {
-                        named(&new, &error)
+                        named(&path.given.with_extension(RESTORING), &error)
                     } else {
                         error
                     }

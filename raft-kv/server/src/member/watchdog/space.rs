@@ -168,7 +168,11 @@ pub(crate) fn defragment(member: &Member, directory: &Path) -> io::Result<()> {
     is_running.store(true, Ordering::Relaxed);
     let mut result = member.reader().defragment();
     let lacks_space = |error: &io::Error| error.kind() == io::ErrorKind::StorageFull;
-    if result.as_ref().is_err_and(lacks_space) && raft_node::disk::release_reserve(directory) {
+    let files = member.node().directory();
+    if result.as_ref().is_err_and(lacks_space)
+        && files.is_some_and(|it| it.locate().is_ok())
+        && raft_node::disk::release_reserve(directory)
+    {
         result = member.reader().defragment();
     }
     is_running.store(false, Ordering::Relaxed);

@@ -115,8 +115,9 @@ impl Checked {
         }
     }
 
-    /// Saves the checksums before the header `next` is written. The pages of a transaction are
-    /// written before the header that commits it, so the checksums are right for both headers.
+    /// Saves the checksums before the header `next` is written. A two-phase commit writes its pages
+    /// before the header that commits it, so the checksums are right for both headers. `compact`
+    /// commits in one phase, and a crash during it makes the next start check the whole file.
     fn save_checksums(&self, saving: &mut Saving, next: HeaderId) {
         let Some(file) = &mut saving.file else {
             return;

@@ -9,6 +9,8 @@ use std::path::{Path, PathBuf};
 
 use fs4::FileExt;
 
+use crate::storage::path::StorePath;
+
 /// The reserve grows and shrinks in steps of this many bytes. A smaller store has no reserve.
 const STEP: u64 = 1 << 20;
 
@@ -17,7 +19,7 @@ const MAX: u64 = 32 << 20;
 
 /// A file that only occupies space. The store works without it, so its errors are not reported.
 #[derive(Debug)]
-pub(crate) struct Reserve(Option<PathBuf>);
+pub(crate) struct Reserve(Option<StorePath>);
 
 impl Reserve {
     pub(crate) fn none() -> Self {
@@ -25,13 +27,19 @@ impl Reserve {
     }
 
     /// The reserve of the store in the file `store`.
-    pub(crate) fn beside(store: &Path) -> Self {
-        Reserve(Some(store.with_extension("reserve")))
+    pub(crate) fn beside(store: &StorePath) -> Self {
+        Reserve(Some(store.clone()))
+    }
+
+    fn path(&self) -> Option<PathBuf> {
+        Some(self.0.as_ref()?.locate().ok()?.with_extension("reserve"))
     }
 
     /// Makes the reserve half of `size`, the size of the store. Returns whether it is complete.
     pub(super) fn adjust(&self, size: u64) -> bool {
-        let Some(path) = &self.0 else { return true };
+        let Some(path) = &self.path() else {
+            return true;
+        };
         if size < STEP {
             let _ = fs::remove_file(path);
             return true;
@@ -41,7 +49,9 @@ impl Reserve {
 
     /// Returns a part of the reserve to the file system. Returns `false` if nothing was left.
     pub(super) fn release_some(&self) -> bool {
-        let Some(path) = &self.0 else { return false };
+        let Some(path) = &self.path() else {
+            return false;
+        };
         let length = length(path);
         length > 0 && resize(path, length.saturating_sub(STEP)).is_ok()
     }
