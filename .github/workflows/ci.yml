@@ -111,7 +111,7 @@ jobs:
           node-version: 22
       # .ci/kubernetes installs Kubernetes with it, and the lane `lint` actionlint and cargo-deny.
       - uses: mamba-org/setup-micromamba@v3
-        if: matrix.lane == 'deploy' || matrix.lane == 'lint'
+        if: matrix.lane == 'deploy' || matrix.lane == 'book' || matrix.lane == 'lint'
         with:
           init-shell: none
       - name: Run the lane

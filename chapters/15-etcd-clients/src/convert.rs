@@ -150,6 +150,16 @@ pub fn event(change: &KeyValue) -> proto::Event {
     proto::Event {
         kind: kind.into(),
         kv: Some(key_value(change)),
+        prev_kv: None,
+    }
+}
+
+/// Like `event`, but with the key's previous state, if it had one and the store still knows it.
+pub fn event_with_previous(store: &Store, change: &KeyValue) -> proto::Event {
+    let before = store.range(&Keys::one(&change.key), change.mod_revision - 1);
+    proto::Event {
+        prev_kv: before.unwrap_or_default().first().map(key_value),
+        ..event(change)
     }
 }
 

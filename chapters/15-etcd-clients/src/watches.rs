@@ -42,12 +42,13 @@ impl Watches {
     async fn create(&mut self, mut request: proto::WatchCreateRequest) -> Result<()> {
         let keys = keys(take(&mut request.key), take(&mut request.range_end));
         let start = take(&mut request.start_revision);
+        let prev = take(&mut request.prev_kv);
         refuse_rest(&request)?;
         let now = self.node.read(Store::revision).await.map_err(status)?;
         let next = if start > 0 { start } else { now + 1 };
         let mut response = watch_response(&self.node, self.next_id, now);
         response.created = true;
-        self.by_id.insert(self.next_id, Watch { keys, next });
+        self.by_id.insert(self.next_id, Watch { keys, next, prev });
         self.next_id += 1;
         self.send(response).await
     }

@@ -11,7 +11,7 @@ const VARIATION: u8 = 9;
 
 /// The chapters with a crate and tests for each of their pages, which are called sittings, and how
 /// many each has. The last sitting ends with the chapter's own crate.
-const IN_SITTINGS: [(u8, u8); 6] = [(5, 3), (10, 4), (11, 4), (14, 2), (15, 2), (16, 3)];
+const IN_SITTINGS: [(u8, u8); 6] = [(5, 3), (10, 4), (11, 4), (14, 2), (15, 3), (16, 3)];
 /// The subfolder of such a chapter that holds the crates of the other sittings.
 const SITTINGS_FOLDER: &str = "sittings";
 

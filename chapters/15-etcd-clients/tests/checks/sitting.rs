@@ -1,7 +1,7 @@
 //! What a crate from the book's first release lacks: most of 15a, compacted watches, and the lock.
 
 #[path = "serving.rs"]
-mod serving;
+pub(crate) mod serving;
 
 use std::collections::BTreeMap;
 
@@ -18,10 +18,10 @@ fn a_watch_with_an_unsupported_option_is_refused() {
     async_claim("15b Many watches in one call", async |data| {
         let server = Server::start(data, 1, None)?;
         let mut request = WatchCreateRequest::default();
-        (request.key, request.prev_kv) = ("a".into(), true);
+        (request.key, request.filters) = ("a".into(), vec![1]);
         let answer = server.watches().await?.ask(Action::Create(request)).await;
         let is_accepted = answer.is_ok_and(|it| !it.canceled);
-        ensure!(!is_accepted, "A watch with `prev_kv` is accepted.");
+        ensure!(!is_accepted, "A watch with `filters` is accepted.");
         Ok(())
     });
 }

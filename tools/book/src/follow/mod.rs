@@ -227,7 +227,17 @@ impl Reader<'_> {
 /// Returns whether the block needs a program that is not installed. Later commands may depend on
 /// this block, so the caller skips them too.
 fn skip_if_missing(page: &Page, block: &str) -> Result<bool> {
-    const OPTIONAL: [&str; 4] = ["curl", "etcdctl", "jq", "truncate"];
+    const OPTIONAL: [&str; 7] = [
+        "curl",
+        "etcdctl",
+        "jq",
+        "kube-apiserver",
+        "kube-controller-manager",
+        "kubectl",
+        "truncate",
+    ];
+    // This script of page 15c starts three of them.
+    let block = block.replace("api-server.sh", "kube-apiserver kubectl etcdctl");
     let path: Vec<PathBuf> = env::split_paths(&env::var_os("PATH").unwrap_or_default()).collect();
     let commands = block.lines().filter(|line| line.starts_with("$ "));
     let missing = commands

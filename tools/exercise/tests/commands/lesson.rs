@@ -173,10 +173,10 @@ fn the_checks_of_a_last_sitting_run_only_if_it_is_named() {
     let main = format!("{PROGRAM}fn lock() {{}}");
     tiny.write("chapters/15-tiny/src/main.rs", &main);
     tiny.write("mine/store/src/main.rs", PROGRAM);
-    expect(&tiny, "test 15", 0, &["cargo exercise test 15b"]);
-    expect(&tiny, "test 15b", 1, &["the tests cannot use it"]);
+    expect(&tiny, "test 15", 0, &["cargo exercise test 15c"]);
+    expect(&tiny, "test 15c", 1, &["the tests cannot use it"]);
     tiny.write("mine/store/src/main.rs", &main);
-    expect(&tiny, "test 15b", 0, &["holds it locks"]);
+    expect(&tiny, "test 15c", 0, &["holds it locks"]);
 }
 
 #[test]
