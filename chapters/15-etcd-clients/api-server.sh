@@ -1,9 +1,13 @@
 #!/usr/bin/env bash
 # Runs Kubernetes' API server on the three members of page 15c, until you press Ctrl-C.
 # It writes only the folder data/api-server, and the commands ./my-kubectl and ./my-etcdctl.
+[ -n "${BASH_VERSION:-}" ] || exec bash "$0" "$@"
 set -eu
 fail() { echo "error: $*" >&2 && exit 1; }
 is_open() { (: <>"/dev/tcp/127.0.0.1/$1") 2>/dev/null; }
+ask() { ./my-kubectl --request-timeout 5s get --raw "$1" >/dev/null 2>&1; }
+store_answers() { ./my-etcdctl --command-timeout 10s get health >/dev/null 2>&1; }
+no_store="your store does not answer at ports 7101 to 7103. Start it with: sh members.sh"
 
 usage="usage: bash api-server.sh [PORT]    (the default port is 7443)"
 port=${1:-7443}
@@ -17,22 +21,20 @@ members=http://127.0.0.1:7101,http://127.0.0.1:7102,http://127.0.0.1:7103
 for program in kube-apiserver kubectl etcdctl; do
     command -v $program >/dev/null || fail "$program is neither in target/kubernetes/bin nor on your PATH"
 done
-! is_open "$port" || fail "port $port is taken. If this script is not running already, choose another: bash api-server.sh 7444"
+! ask /version || fail "this script is already running in another terminal"
+! is_open "$port" || fail "port $port is taken. Choose another, as in: bash api-server.sh $((port + 1))"
 
 # With an empty environment and a home of its own, a client cannot find any other cluster.
 write_client() {
     printf '#!/usr/bin/env bash\nexec env -i %s"$@"\n' \
-        "$(printf '%q ' "HOME=$folder" "PATH=$PATH" "TERM=${TERM:-dumb}" "$@")" >"my-$1"
+        "$(printf '%q ' "HOME=$folder" "PATH=$PATH" "TERM=${TERM:-dumb}" "EDITOR=${EDITOR:-}" "$@")" >"my-$1"
     chmod +x "my-$1"
+    "./my-$1" --help >/dev/null || fail "$1 does not run without your settings. Put the program itself in target/kubernetes/bin"
 }
 umask 077
 write_client etcdctl --endpoints $members
 write_client kubectl --kubeconfig "$folder/config"
-check_store() {
-    ./my-etcdctl --command-timeout 10s get health >/dev/null 2>&1 ||
-        fail "your store does not answer at ports 7101 to 7103. Start it with: sh members.sh"
-}
-check_store
+store_answers || fail "$no_store"
 
 rm -rf "$folder" && mkdir -p "$folder"
 token=$(od -An -N16 -tx1 /dev/urandom | tr -d ' \n')
@@ -59,9 +61,8 @@ kube-apiserver --etcd-servers $members \
     >"$folder/log" 2>&1 &
 server=$!
 
-ask() { ./my-kubectl --request-timeout 5s get --raw "$1" >/dev/null 2>&1; }
 until is_open "$port" && ask /readyz && ask /api/v1/namespaces/default; do
-    check_store
+    store_answers || fail "$no_store"
     kill -0 $server 2>/dev/null || fail "the API server could not start; see data/api-server/log"
     [ $SECONDS -lt 300 ] || fail "the API server is not ready after five minutes; see data/api-server/log"
     sleep 1
@@ -69,4 +70,14 @@ done
 echo "its log is data/api-server/log"
 echo "harmless there: Maintenance/Status, createTransport, and errors that occur only at the start"
 echo "ready: use ./my-kubectl in another terminal"
-wait $server || fail "the API server has stopped; see data/api-server/log"
+
+store=up
+while sleep 3 && kill -0 $server 2>/dev/null; do
+    before=$store
+    if store_answers; then store=up; else store=down; fi
+    case $before-$store in
+    up-down) echo "waiting: $no_store" ;;
+    down-up) echo "your store is back" ;;
+    esac
+done
+fail "the API server has stopped; see data/api-server/log"

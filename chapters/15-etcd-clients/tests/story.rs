@@ -71,7 +71,8 @@ async fn a_watch_misses_nothing_after_a_read() -> Result<()> {
     put(&service, "green").await?;
 
     let (keys, next) = (store::Keys::one(b"colour"), revision + 1);
-    let mut watch = watch::Watch { keys, next };
+    let prev = false;
+    let mut watch = watch::Watch { keys, next, prev };
     println!("Only now does the client start a watch, from revision {next}.");
     let mut events = watch.poll(&node, 0).await?.events;
     put(&service, "blue").await?;
