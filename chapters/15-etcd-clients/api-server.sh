@@ -21,7 +21,8 @@ members=http://127.0.0.1:7101,http://127.0.0.1:7102,http://127.0.0.1:7103
 for program in kube-apiserver kubectl etcdctl; do
     command -v $program >/dev/null || fail "$program is neither in target/kubernetes/bin nor on your PATH"
 done
-! ask /version || fail "this script is already running in another terminal"
+! ps -p "$(cat "$folder/pid" 2>/dev/null)" -o args= 2>/dev/null | grep -q api-server.sh ||
+    fail "this script is already running in another terminal"
 ! is_open "$port" || fail "port $port is taken. Choose another, as in: bash api-server.sh $((port + 1))"
 
 # With an empty environment and a home of its own, a client cannot find any other cluster.
@@ -36,7 +37,7 @@ write_client etcdctl --endpoints $members
 write_client kubectl --kubeconfig "$folder/config"
 store_answers || fail "$no_store"
 
-rm -rf "$folder" && mkdir -p "$folder"
+rm -rf "$folder" && mkdir -p "$folder" && echo $$ >"$folder/pid"
 token=$(od -An -N16 -tx1 /dev/urandom | tr -d ' \n')
 echo "$token,you,1,system:masters" >"$folder/tokens"
 cat >"$folder/config" <<END
@@ -79,5 +80,5 @@ while sleep 3 && kill -0 $server 2>/dev/null; do
     up-down) echo "waiting: $no_store" ;;
     down-up) echo "your store is back" ;;
     esac
-done
+done 2>/dev/null
 fail "the API server has stopped; see data/api-server/log"
