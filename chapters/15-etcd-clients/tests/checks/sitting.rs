@@ -22,6 +22,22 @@ fn a_watch_with_an_unsupported_option_is_refused() {
         let answer = server.watches().await?.ask(Action::Create(request)).await;
         let is_accepted = answer.is_ok_and(|it| !it.canceled);
         ensure!(!is_accepted, "A watch with `filters` is accepted.");
+
+        // 15b refuses this option, and 15c supports it. Neither may ignore it.
+        server.put(put("a", "before")).await?;
+        let mut request = WatchCreateRequest::default();
+        (request.key, request.prev_kv) = ("a".into(), true);
+        let mut call = server.watches().await?;
+        let answer = call.ask(Action::Create(request)).await;
+        if answer.is_ok_and(|it| !it.canceled) {
+            server.put(put("a", "after")).await?;
+            // 15b's `Event` has no field for the previous state, so look at the whole event.
+            let events = format!("{:?}", call.next().await?.events);
+            ensure!(
+                events.contains("before"),
+                "A watch with `prev_kv` is accepted, but its event lacks the previous value."
+            );
+        }
         Ok(())
     });
 }
