@@ -16,8 +16,8 @@ const MAX_ELECTION_TICKS: u32 = 1_000_000;
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[allow(clippy::struct_excessive_bools)] // Each bool is a named switch for one feature.
 pub struct Config {
-    /// The id of this node. Must not be 0, and must never be reused, not even after the node was
-    /// removed from the cluster.
+    /// The id of this node. Must not be 0. It belongs to one storage for good: a removed node may
+    /// return with its id and its storage, but a node that has lost its storage needs a new id.
     pub id: NodeId,
     /// The seed for randomized election timeouts and for the ids of read requests.
     ///

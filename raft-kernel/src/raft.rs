@@ -411,7 +411,7 @@ impl<S: Storage> Raft<S> {
             // Usually, a candidate learns about a newer term when another candidate requests its
             // vote. But this node will never send such a request if it cannot start an election, or
             // if the sender is not one of its voters. Without a refusal, the sender could then
-            // remain in the older term forever, even if it has the more complete log. If there is a
+            // remain in the older term forever, even if its log is more up to date. If there is a
             // leader, do not respond: the sender may have been removed from the cluster.
             MessageBody::RequestVote { .. }
                 if self.leader.is_none() && (!is_voter || !self.promotable()) =>
