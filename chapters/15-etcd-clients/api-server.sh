@@ -69,7 +69,7 @@ until is_open "$port" && ask /readyz && ask /api/v1/namespaces/default; do
     sleep 1
 done
 echo "its log is data/api-server/log"
-echo "harmless there: Maintenance/Status, createTransport, and errors that occur only at the start"
+echo "harmless errors in that log: Maintenance/Status, createTransport, and those that occur only at the start"
 echo "ready: use ./my-kubectl in another terminal"
 
 store=up
