@@ -44,6 +44,9 @@ impl Watches {
         let start = take(&mut request.start_revision);
         let prev = take(&mut request.prev_kv);
         refuse_rest(&request)?;
+        if start < 0 || keys.end.as_ref().is_some_and(|end| *end <= keys.start) {
+            return Err(Status::invalid_argument("negative revision or empty range"));
+        }
         let now = self.node.read(Store::revision).await.map_err(status)?;
         let next = if start > 0 { start } else { now + 1 };
         let mut response = watch_response(&self.node, self.next_id, now);

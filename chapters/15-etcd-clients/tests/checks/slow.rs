@@ -188,6 +188,25 @@ async fn each_watch_begins_at_its_revision_and_ends_when_cancelled() {
 }
 
 #[tokio::test]
+async fn a_watch_with_a_negative_revision_or_an_empty_range_is_refused() {
+    let root = tempfile::tempdir().unwrap();
+    let server = Server::start(root.path(), None);
+    for (range_end, start_revision) in [("", -1), ("a", 0), ("c", 0)] {
+        let request = WatchCreateRequest {
+            key: "c".into(),
+            range_end: range_end.into(),
+            start_revision,
+            ..WatchCreateRequest::default()
+        };
+        let request_union = Some(RequestUnion::CreateRequest(request));
+        let mut call = server.watches().await;
+        call.requests.send(WatchRequest { request_union }).unwrap();
+        let answer = timeout(TIMEOUT, call.responses.message()).await.unwrap();
+        assert_eq!(answer.unwrap_err().code(), Code::InvalidArgument);
+    }
+}
+
+#[tokio::test]
 async fn a_directory_of_version_1_opens_with_its_whole_history() {
     for snapshot_every in [2, 1000] {
         let root = tempfile::tempdir().unwrap();

@@ -43,6 +43,9 @@ impl Watches {
         let keys = keys(take(&mut request.key), take(&mut request.range_end));
         let start = take(&mut request.start_revision);
         refuse_rest(&request)?;
+        if start < 0 || keys.end.as_ref().is_some_and(|end| *end <= keys.start) {
+            return Err(Status::invalid_argument("negative revision or empty range"));
+        }
         let now = self.node.read(Store::revision).await.map_err(status)?;
         let next = if start > 0 { start } else { now + 1 };
         let mut response = watch_response(&self.node, self.next_id, now);
