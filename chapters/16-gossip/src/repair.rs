@@ -35,7 +35,7 @@ fn the_cluster_is_whole_again_on_monday() {
     use crate::weekend::{self, Scenario};
 
     for scenario in [Scenario::Follower, Scenario::Leader, Scenario::Partition] {
-        for drop_percent in [0, 60] {
+        for drop_percent in [0, 80] {
             for seed in 1..=20 {
                 let run = format!("{scenario:?}, --seed {seed} --drop-percent {drop_percent}");
                 let monday = weekend::run(scenario, seed, drop_percent).expect(&run);

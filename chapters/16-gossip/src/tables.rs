@@ -15,6 +15,8 @@ pub enum Fault {
     Crash,
     /// Cut off nodes 4 to 6 from period 3 until period 30
     Partition,
+    /// Cut off node 6 from period 3 until period 10
+    Unplug,
 }
 
 /// Shows what six nodes believe, in each period that changes it.
@@ -29,7 +31,8 @@ pub fn beliefs(fault: Fault, seed: u64, drop_percent: u8) -> Vec<String> {
                 network.nodes.remove(&6);
             }
             (Fault::Partition, 3) => network.cut_off.extend([4, 5, 6]),
-            (Fault::Partition, 30) => network.cut_off.clear(),
+            (Fault::Unplug, 3) => network.cut_off.extend([6]),
+            (Fault::Partition, 30) | (Fault::Unplug, 10) => network.cut_off.clear(),
             _ => {}
         }
         run_period(&mut network);

@@ -107,6 +107,7 @@ fn wrong_gossip_neither_causes_a_repair_nor_blocks_one() {
         let what = "If gossip gives up on the leader and on a voter that answers, the plan";
         same(what, planned, [])?;
         survives(Scenario::Follower, 60)?;
+        survives(Scenario::Follower, 80)?;
         survives(Scenario::Leader, 100)
     });
 }

@@ -160,6 +160,27 @@ fn the_halves_of_a_long_partition_never_meet_again() {
     claim("16b Break it: a partition", || {
         PROGRAM.prints(&["partition"], &["100", "...xxx", "xxx..."])
     });
+    claim("16b One loose cable", || {
+        // A crate from an earlier release has neither this command nor the cure, and must pass.
+        if !PROGRAM.output(&["--help"])?.contains("unplug") {
+            return Ok(());
+        }
+        for seed in 0..20 {
+            let mut network = Network::new(6, seed);
+            network.cut_off.insert(6);
+            run(&mut network, 7);
+            network.cut_off.clear();
+            run(&mut network, 30);
+            for (id, node) in network.nodes.range(..6) {
+                let gone = believed(node, Gone);
+                ensure!(
+                    gone.iter().all(|&it| it == 6),
+                    "With seed {seed}, only node 6 is unplugged, but node {id} gives up on {gone:?}."
+                );
+            }
+        }
+        Ok(())
+    });
 }
 
 #[test]

@@ -90,6 +90,20 @@ fn the_sides_of_a_partition_give_up_on_each_other_and_meet_again() {
     }
 }
 
+#[test]
+fn the_verdicts_of_an_unplugged_node_expel_nobody_for_good() {
+    for seed in 0..20 {
+        for periods in 4..16 {
+            let mut simulation = Simulation::new(6, seed);
+            simulation.cut_off.insert(6);
+            simulation.run(periods * PERIOD, drop);
+            simulation.cut_off.clear();
+            simulation.run(20 * PERIOD, drop);
+            assert!(all_see(&simulation, 6), "seed {seed}, {periods} periods");
+        }
+    }
+}
+
 /// Messages to node 1 from a run with suspicions.
 fn messages(seed: u64) -> Vec<Vec<u8>> {
     let mut simulation = Simulation::new(4, seed);

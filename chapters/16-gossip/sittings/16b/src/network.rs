@@ -44,7 +44,7 @@ impl Network {
                 continue;
             }
             if let Some(node) = self.nodes.get_mut(&message.to) {
-                self.in_flight.extend(node.step(&message));
+                self.in_flight.extend(node.receive(message));
             }
         }
         for node in self.nodes.values_mut() {
