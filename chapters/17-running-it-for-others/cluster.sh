@@ -84,6 +84,21 @@ audit() {
     ' stored expected
 }
 
+# revision_of COMMAND...: runs a command of etcdctl, and prints the revision in its answer.
+revision_of() {
+    etcdctl "$@" -w fields | awk '$1 == "\"Revision\"" { print $3 }'
+}
+
+# Reads the output of `etcdctl get`, in which each key and value must be one plain word, and creates
+# the keys. A transaction has 100 of them. If one exists, it writes none, and this prints FAILURE.
+put_back() {
+    # shellcheck disable=SC2016 # The inner shell expands "$@".
+    xargs -r -n 200 bash -c '{
+        printf "mod(\"%s\") = \"0\"%.0s\n" "$@"; echo
+        printf "put %s %s\n" "$@"; echo; echo
+    } | etcdctl txn | sed -n 1p' put_back | uniq
+}
+
 # expire_in SECONDS: gives the members certificates with this lifetime. `raft-kv certs` counts in days.
 expire_in() {
     local n end=$(($(date +%s) + $1)) format=+%y%m%d%H%M%SZ

@@ -48,12 +48,11 @@ async fn run(options: Options) -> Result<(), Box<dyn Error>> {
         builder = builder.join(member);
     }
     let node = builder.start().await?;
+    let address = clients.local_addr()?;
+    tokio::spawn(axum::serve(clients, routes::routes(node.clone())).into_future());
     eprintln!("waiting for a leader");
     node.joined().await?;
     println!("node {} at {}", node.id(), node.address());
-    println!("clients at http://{}", clients.local_addr()?);
-    tokio::select! {
-        result = axum::serve(clients, routes::routes(node.clone())) => Ok(result?),
-        reason = node.stopped_because() => Err(reason.into()),
-    }
+    println!("clients at http://{address}");
+    Err(node.stopped_because().await.into())
 }

@@ -39,20 +39,10 @@ struct Node {
 
 impl Node {
     fn start(data: &Data, id: u8, join: Option<&Node>) -> Result<Node> {
-        Node::start_with(data, id, join, None)
-    }
-
-    fn start_with(
-        data: &Data,
-        id: u8,
-        join: Option<&Node>,
-        variable: Option<&str>,
-    ) -> Result<Node> {
         let join = join.map(|it| it.address.as_str());
         let mut command = data.node(env!("CARGO_BIN_EXE_ch13-small"), id, join);
         let listen = free_address();
         command.args(["--http=127.0.0.1:0", "--listen", &listen]);
-        command.envs(variable.map(|name| (name, "1")));
         let mut process = Console::start(command);
         same(
             "With --listen, the address",
@@ -188,13 +178,13 @@ fn a_node_without_a_majority_says_only_what_it_knows() {
 }
 
 #[test]
-fn a_restarted_node_reaches_the_same_value_in_any_environment() {
-    claim("13a Make it fail", || {
+fn a_restarted_node_reaches_the_same_value() {
+    claim("13a The same result on every node", || {
         let data = Data::new()?;
         Node::start(&data, 1, None)?.answers("POST /add/10", None, 10)?;
-        let node = Node::start_with(&data, 1, None, Some("CLOSED"))?;
+        let node = Node::start(&data, 1, None)?;
         same(
-            "After a restart with CLOSED=1, the value",
+            "After a restart, the value",
             node.value_after_election(),
             "10",
         )

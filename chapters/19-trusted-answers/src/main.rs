@@ -37,7 +37,7 @@ pub type Result<T, E = Box<dyn std::error::Error + Send + Sync>> = std::result::
 
 /// Runs the program.
 #[tokio::main]
-async fn main() -> ExitCode {
+pub async fn main() -> ExitCode {
     cli::run().await.unwrap_or_else(|error| {
         eprintln!("error: {error}");
         ExitCode::FAILURE

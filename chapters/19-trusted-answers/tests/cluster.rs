@@ -5,10 +5,10 @@ use std::io::{BufRead, BufReader};
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
-const DATA: &str = concat!(env!("CARGO_TARGET_TMPDIR"), "/", env!("CARGO_PKG_NAME"));
+const DATA: &str = concat!(env!("CARGO_TARGET_TMPDIR"), "/cluster");
 
 fn program(arguments: &str) -> Command {
-    let mut command = Command::new(env!(concat!("CARGO_BIN_EXE_", env!("CARGO_PKG_NAME"))));
+    let mut command = Command::new(env!("CARGO_BIN_EXE_small"));
     command.current_dir(DATA);
     command.args(arguments.split(' ')).stdout(Stdio::piped());
     command

@@ -38,7 +38,9 @@ pub(super) fn with_tests(program: &Crate, book: &Crate) -> Files {
             files.insert(Path::new(ADAPTED).join(inside), code.into());
         }
     }
-    files.insert(CLUSTER.into(), book.text(CLUSTER).into_owned().into());
+    let binary = format!("CARGO_BIN_EXE_{PACKAGE}");
+    let cluster = book.text(CLUSTER).replace("CARGO_BIN_EXE_small", &binary);
+    files.insert(CLUSTER.into(), cluster.into());
     files
 }
 

@@ -186,7 +186,7 @@ fn chapter_18_needs_both_the_simulation_of_the_book_and_that_of_the_reader() {
         assert!(sum == 20, "Add {:>90}\nSEED=7 cargo test -p {name} --bins", "|--|");
     }"#;
     const CLUSTER: &str = r#"#[test] fn runs() {
-        let program = env!(concat!("CARGO_BIN_EXE_", env!("CARGO_PKG_NAME")));
+        let program = env!("CARGO_BIN_EXE_small");
         assert!(std::process::Command::new(program).status().unwrap().success());
     }"#;
     let tiny = Tiny::new();
