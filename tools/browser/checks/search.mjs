@@ -18,6 +18,8 @@ const RANKS = [
     ['commit entries from previous term', 'questions.html#figure-8', 3],
     ['why do we need both nextIndex and matchIndex?', '#next-and-match', 3],
     ['is a 4 node cluster better than 3', '#cluster-size', 3],
+    ['max nodes', '#replication-factor', 3],
+    ['replication factor', '#replication-factor', 3],
     ['client sends the same command twice', '#duplicates', 3],
     ['does a majority mean the live servers', '#quorum', 3],
     ['must the leader wait for AppendEntries replies', '#waiting', 3],

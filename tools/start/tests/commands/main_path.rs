@@ -42,7 +42,8 @@ fn skipping_the_optional_pages_gives_the_same_program() {
             break;
         }
     }
-    assert_eq!(skipped, ["03", "04", "09", "10d"], "see the introduction");
+    let optional = ["03", "04", "08c", "09", "10d"];
+    assert_eq!(skipped, optional, "see the introduction");
     let files = |replay: &Replay<'_>| replay.sources("mine/small").unwrap().files;
     assert_eq!(files(&hurried), files(&thorough));
 }
