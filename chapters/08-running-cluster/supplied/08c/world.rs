@@ -144,7 +144,8 @@ impl World {
         Ok(self.now - start)
     }
 
-    fn leader(&mut self) -> Result<Option<NodeId>> {
+    /// The running node that leads. Ids count from 1, in the order of the cities.
+    pub fn leader(&mut self) -> Result<Option<NodeId>> {
         for &id in self.cities.keys() {
             if self.cluster.node(id)?.raft().role() == Role::Leader {
                 return Ok(Some(id));

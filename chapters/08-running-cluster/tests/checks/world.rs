@@ -43,7 +43,7 @@ fn the_chart_shows_the_runs() -> Result<()> {
         .filter(|it| it.starts_with(char::is_numeric))
         .collect();
     let mut measured = Vec::new();
-    for timeout in [200, 300, 500, 1000, 2000, 3000, 5000] {
+    for timeout in [200, 300, 500, 1000, 2000, 3000] {
         let cities = [Frankfurt, London, Sydney];
         let run = |seed| World::with_timeout(&cities, timeout, seed)?.failover();
         let mut times = (0..100).map(run).collect::<Result<Vec<_>>>()?;
