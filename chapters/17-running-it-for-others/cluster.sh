@@ -90,13 +90,20 @@ revision_of() {
 }
 
 # Reads the output of `etcdctl get`, in which each key and value must be one plain word, and creates
-# the keys. A transaction has 100 of them. If one exists, it writes none, and this prints FAILURE.
+# the keys that are missing. Each transaction checks again that all of its 100 keys still are.
 put_back() {
+    etcdctl get --prefix "" --keys-only >stored || return
     # shellcheck disable=SC2016 # The inner shell expands "$@".
-    xargs -r -n 200 bash -c '{
-        printf "mod(\"%s\") = \"0\"%.0s\n" "$@"; echo
-        printf "put %s %s\n" "$@"; echo; echo
-    } | etcdctl txn | sed -n 1p' put_back | uniq
+    paste - - | awk 'FILENAME == "stored" { stored[$0]; next } !($1 in stored)' stored - |
+        xargs -r -n 200 bash -c '{
+            printf "mod(\"%s\") = \"0\"%.0s\n" "$@"; echo
+            printf "put %s %s\n" "$@"; echo; echo
+        } | etcdctl txn || echo FAILURE' put_back |
+        awk '
+            $0 == "OK" { count++ }
+            $0 == "FAILURE" { failed = 1 }
+            END { print count + 0 " keys put back" (failed ? ", but not all: run this again" : ""); exit failed }
+        '
 }
 
 # expire_in SECONDS: gives the members certificates with this lifetime. `raft-kv certs` counts in days.
