@@ -13,7 +13,7 @@ first=127.0.0.1:4001
 nodes=()
 
 clean_up() {
-    trap '' INT
+    trap '' HUP INT TERM
     for job in $(jobs -p); do kill -9 "$job"; done
     wait
     # A customer that is killed leaves its client behind. Only this run uses this copy.
@@ -21,7 +21,7 @@ clean_up() {
     rm -rf "$data"
 } 2>/dev/null
 trap clean_up EXIT
-trap 'exit 130' INT
+trap 'exit 130' HUP INT TERM
 cp "$1" "$small" || exit 2
 
 fail() {
@@ -102,6 +102,7 @@ for round in $(seq 10); do
     begin_paying   # 35 payments
     crash 2 3      # with kill -9
     pay 5          # and 5 more
+    # Let it collect their requests.
     wait_for_step_down 1
     crash 1
     restart 1 2
