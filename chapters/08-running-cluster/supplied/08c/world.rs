@@ -196,7 +196,8 @@ impl World {
                 }
                 _ => {}
             }
-            let delay = ROUND_TRIPS[from as usize][to as usize] / 2;
+            // Without any delay, a client could write forever while the clock stands still.
+            let delay = (ROUND_TRIPS[from as usize][to as usize] / 2).max(1);
             self.schedule(delay, message.to, Event::Arrival(message));
         }
         Ok(())
