@@ -35,13 +35,15 @@ impl Location {
     }
 
     /// Returns `None` only if no path leads to the directory. An error, such as a missing
-    /// permission, does not prove that. This needs neither disk space nor a file descriptor.
+    /// permission, does not prove that, unless the open files have been deleted too. This needs
+    /// neither disk space nor a file descriptor.
     pub(super) fn find(&self) -> Option<&Path> {
         let mut unproven = None;
         for path in &self.paths {
             match self.is_at(path) {
                 Ok(true) => return Some(path),
                 Ok(false) => {}
+                Err(error) if error.kind() == ErrorKind::PermissionDenied && self.is_deleted() => {}
                 Err(_) => unproven = Some(path.as_path()),
             }
         }
@@ -51,6 +53,15 @@ impl Location {
     fn is_at(&self, path: &Path) -> io::Result<bool> {
         let mut files = self.files.iter();
         files.try_fold(true, |all, file| Ok(all && leads_to(path, file)?))
+    }
+
+    fn is_deleted(&self) -> bool {
+        #[cfg(unix)]
+        let has_no_name = |it| std::os::unix::fs::MetadataExt::nlink(&it) == 0;
+        #[cfg(not(unix))]
+        let has_no_name = |_| false;
+        let mut files = self.files.iter();
+        files.any(|(_, file)| file.metadata().is_ok_and(has_no_name))
     }
 }
 
