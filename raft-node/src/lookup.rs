@@ -78,7 +78,7 @@ pub async fn timeout_after_lookup<F: Future>(
 ) -> Option<F::Output> {
     // Each layer would otherwise hold a copy of the future, which is large with TLS.
     let limited = SYSTEM.timeout(address, limit, Box::pin(connecting));
-    race::report_timeout(address, limited).await
+    race::report_timeout(address, limit, limited).await
 }
 
 /// How long it may take to open a connection, including TLS and the hello. That is three or four

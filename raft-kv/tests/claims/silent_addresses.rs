@@ -123,6 +123,33 @@ async fn a_member_returns_to_an_address_that_was_silent_although_the_next_has_an
 }
 
 #[tokio::test]
+async fn a_member_stops_if_another_cluster_has_replaced_peers_with_two_addresses() {
+    let sandbox = Sandbox::new();
+    let Some(machine) = machine(&sandbox).await else {
+        return;
+    };
+    let hosts = "127.0.1.1 a.test\n2001:db8::1 a.test\n\
+        127.0.1.2 b.test\n2001:db8::2 b.test\n127.0.1.3 c.test\n";
+    fs::write(sandbox.path("hosts"), hosts).unwrap();
+    let start = |(name, host), list: &str| machine.start(&sandbox, name, &at(name, host, list));
+    let [a, b, c] = [("a", "127.0.1.1"), ("b", "127.0.1.2"), ("c", "127.0.1.3")];
+    let all = format!("{LIST},c=http://c.test:2380");
+    let old = [a, b, c].map(|member| start(member, &all));
+    for member in &old {
+        member.logged(READY).await;
+    }
+    drop(old);
+    machine.run("rm -r a.etcd b.etcd");
+    let new = [a, b].map(|member| start(member, LIST));
+    for member in &new {
+        member.logged(READY).await;
+    }
+    let mut returned = start(c, &all);
+    assert_eq!(returned.exited().await.code(), Some(1));
+    returned.logged("but among the listed peers").await;
+}
+
+#[tokio::test]
 async fn gossip_uses_the_address_that_answers() {
     let sandbox = Sandbox::new();
     let Some(machine) = machine(&sandbox).await else {

@@ -21,7 +21,7 @@ const ATTEMPT_DELAY: Duration = Duration::from_millis(250);
 /// All attempts start within this time, so that a long list cannot use up the caller's timeout.
 const MAX_DELAY: Duration = Duration::from_millis(500);
 
-/// How long an address comes last after its connection has timed out.
+/// The minimum time for which an address comes last after its connection has timed out.
 const DEMOTION_TIME: Duration = Duration::from_secs(5);
 
 /// The minimum time between two warnings about an address.
@@ -38,12 +38,9 @@ tokio::task_local! {
     static TRIED: RefCell<Tried>;
 }
 
-/// The address of a name at which a connection has last timed out.
-struct Demotion {
-    address: SocketAddr,
-    /// The time runs from the next attempt, because a caller may pause for longer than it lasts.
-    since: Option<Instant>,
-}
+/// The address of a name at which a connection has last timed out, for how long it comes last, and
+/// since when. The time runs from the next attempt, because a caller may pause for longer than that.
+type Demotion = (SocketAddr, Duration, Option<Instant>);
 
 static PREFERRED: Mutex<BTreeMap<String, Weak<SocketAddr>>> = Mutex::new(BTreeMap::new());
 static DEMOTIONS: Mutex<BTreeMap<String, Demotion>> = Mutex::new(BTreeMap::new());
@@ -77,8 +74,8 @@ pub async fn race<T: Send + 'static, F: Future<Output = io::Result<T>> + Send + 
     }
     if let Some(preferred) = with_room(&PREFERRED).get(name).and_then(Weak::upgrade) {
         addresses.sort_by_key(|it| *it != *preferred);
-    } else if let Some(Demotion { address, since }) = with_room(&DEMOTIONS).get_mut(name)
-        && since.get_or_insert_with(Instant::now).elapsed() < DEMOTION_TIME
+    } else if let Some((address, time, since)) = with_room(&DEMOTIONS).get_mut(name)
+        && since.get_or_insert_with(Instant::now).elapsed() < *time
         && let Some(at) = addresses.iter().position(|it| it == address)
     {
         // Rotating gives each address its turn, even if several of them say nothing.
@@ -141,17 +138,19 @@ pub(crate) fn prefer(name: &str, address: SocketAddr) -> Arc<SocketAddr> {
     address
 }
 
-/// Runs `connecting`. If that returns `None`, reports the addresses for which it was waiting.
+/// Runs `connecting`. If that returns `None` after `limit`, reports the addresses that were silent.
 pub(super) async fn report_timeout<T>(
     name: &str,
+    limit: Duration,
     connecting: impl Future<Output = Option<T>>,
 ) -> Option<T> {
     let reporting = async {
         let output = connecting.await;
         if output.is_none() && name.parse::<SocketAddr>().is_err() {
             if let Some(address) = winner() {
-                let since = None;
-                with_room(&DEMOTIONS).insert(name.to_owned(), Demotion { address, since });
+                // Between two connections, a caller may wait a whole timeout for another peer.
+                let time = DEMOTION_TIME.max(limit.saturating_mul(2));
+                with_room(&DEMOTIONS).insert(name.to_owned(), (address, time, None));
             }
             report(name, &TRIED.with(RefCell::take));
         }

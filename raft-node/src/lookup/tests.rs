@@ -104,3 +104,19 @@ async fn an_address_is_preferred_only_while_it_is_in_use() {
     drop(link);
     assert_eq!(connect().await.unwrap(), addresses[0]);
 }
+
+#[tokio::test]
+async fn a_mute_address_stays_last_while_the_caller_waits_for_another_peer() {
+    let addresses = [at(1, 7), at(2, 7)].concat();
+    let connect = || race("mute:7", addresses.clone(), |it| std::future::ready(Ok(it)));
+    let limit = connect_timeout(Duration::from_secs(5));
+    let mute = timeout_after_lookup("mute:7", limit, async {
+        assert_eq!(connect().await.unwrap(), addresses[0]);
+        std::future::pending::<()>().await;
+    });
+    assert!(mute.await.is_none());
+    assert_eq!(connect().await.unwrap(), addresses[1]);
+    let dead = timeout_after_lookup("dead:7", limit, std::future::pending::<()>());
+    assert!(dead.await.is_none());
+    assert_eq!(connect().await.unwrap(), addresses[1]);
+}

@@ -271,9 +271,10 @@ impl<T: Transport> Comparison<T> {
                 others.push(format!("{address} belongs to cluster {cluster:016x}"));
                 running.extend((!is_starting).then_some(address.as_str()));
                 let mut members = stored.into_iter().flatten();
-                let is_stored = members.any(|(_, it)| it == address || *it == member.address);
-                // The member may only be unreachable at another address of its name.
-                replaced += usize::from(is_stored && !has_several_addresses(address));
+                // The member may only be unreachable at another address of its name, so a stranger
+                // there counts only if it announces a member's address as its own.
+                let is_at = |it| it == address && !has_several_addresses(address);
+                replaced += usize::from(members.any(|(_, it)| *it == member.address || is_at(it)));
                 list_counts =
                     list_counts || !is_starting && self.is_expected_by(address, peer).await;
             }
