@@ -2,7 +2,7 @@
 
 use std::io;
 use std::net::TcpListener;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -113,6 +113,9 @@ pub enum RunError {
         "{0} has become an address of this machine, so the member must restart to listen there"
     )]
     AddressChanged(String),
+    /// The member's files are no longer at their path. Do not restart it automatically.
+    #[error("the member has stopped: {0}, so a restart would not find its writes")]
+    DirectoryLost(io::Error),
 }
 
 /// Runs a member until Ctrl-C or SIGTERM. Once it serves clients, calls `on_start` with the server
@@ -131,23 +134,29 @@ pub(crate) async fn run_until(
     let may_move = plan.serve.uses_member_directory;
     let mut signal = std::pin::pin!(signal);
     let (late, peers) = (plan.peers.late.clone(), plan.settings.peers.clone());
+    let mut opened = Vec::new();
     let starting = async {
         let address = match late {
             Some(late) => Resolved::elsewhere(late),
             None => Resolved::now(peers).await,
         };
-        Box::pin(start(plan))
+        Box::pin(start(plan, &mut opened))
             .await
             .map(|started| (address, started))
     };
-    let (address, (server, gossip, settings)) = tokio::select! {
+    let started = tokio::select! {
         // Poll this first, so that the program listens for signals before it says that it is ready.
         biased;
         () = &mut signal => return Ok(Ending::Signal),
-        started = Box::pin(starting) => started?,
+        started = Box::pin(starting) => started,
     };
+    let (address, (server, gossip, settings)) =
+        started.map_err(|why| lost(&opened).unwrap_or(why))?;
     let (node, urls) = (server.member().node(), settings.client_urls.join(","));
     let files = node.directory();
+    // A new member has created its lock file and its store only now.
+    let store = files.as_ref().and_then(|it| store_directory(it.path()));
+    opened.extend(files.iter().chain(&store).cloned());
     let remember = || {
         if is_in_place(files.as_ref()) {
             address::remember(&data, settings.advertised.is_some(), server.member());
@@ -165,19 +174,17 @@ pub(crate) async fn run_until(
 
     let ending = tokio::select! {
         // The signal may come before the node has noticed that its directory is gone.
-        () = &mut signal => match files.as_ref().map(RealDirectory::locate) {
-            Some(Err(why)) => Err(RunError::Stopped(why.to_string())),
-            _ => Ok(Ending::Signal),
-        },
+        () = &mut signal => lost(&opened).map_or(Ok(Ending::Signal), Err),
         changed = become_ready(server.member(), &address) => Err(changed),
         never = exchange::await_move(&data, server.member()), if may_move => match never {},
-        Some(why) = store_lost(files.as_ref()) => Err(RunError::Stopped(why.to_string())),
+        Some(why) = async { Some(store.as_ref()?.lost().await) } => Err(RunError::DirectoryLost(why)),
         why = server.stopped_because() => if server.is_removed() {
             Ok(Ending::Removed(why))
         } else {
             Err(RunError::Stopped(why))
         },
     };
+    let ending = ending.map_err(|why| lost(&opened).unwrap_or(why));
     tracing::info!("stopping");
     let restarts = matches!(ending, Err(RunError::AddressChanged(_)));
     if !restarts {
@@ -189,6 +196,8 @@ pub(crate) async fn run_until(
     remember();
     exchange::plan_move(&data, server.member());
     server.stop().await;
+    // Slow clients may have delayed the stop.
+    let ending = ending.map_err(|why| lost(&opened).unwrap_or(why));
     // Operators and their scripts look at the directory before the next start.
     if is_in_place(files.as_ref())
         && let Err(error) = exchange::finish(&data)
@@ -208,11 +217,16 @@ pub(crate) fn is_in_place(files: Option<&RealDirectory>) -> bool {
     files.is_some_and(|it| it.locate().is_ok())
 }
 
-/// Waits until the store's subdirectory is gone. Returns `None` if there is none, or if all of the
-/// member's files are gone, which the node reports itself.
-async fn store_lost(files: Option<&RealDirectory>) -> Option<io::Error> {
-    let snap = Some(files?.path().join("snap")).filter(|it| it.join("db").exists())?;
-    Some(RealDirectory::existing(&snap).lost().await).filter(|_| is_in_place(files))
+/// The store's subdirectory, if it has one. The node does not watch it.
+fn store_directory(member: &Path) -> Option<RealDirectory> {
+    let snap = Some(member.join("snap")).filter(|it| it.join("db").exists())?;
+    Some(RealDirectory::existing(&snap))
+}
+
+/// Any file operation may be the first to fail without the directory, so every failure checks this.
+fn lost(opened: &[RealDirectory]) -> Option<RunError> {
+    let why = opened.iter().find_map(|it| it.locate().err())?;
+    Some(RunError::DirectoryLost(why))
 }
 
 /// Reports that the member is ready once it has caught up. Returns only if it listens at the wrong
@@ -238,8 +252,12 @@ async fn become_ready(member: &Member, address: &Resolved) -> RunError {
     }
 }
 
-/// Returns the server, its gossip, and the settings with which it has started.
-async fn start(plan: Plan) -> Result<(Server, Option<Gossip>, Settings), RunError> {
+/// Returns the server, its gossip, and the settings with which it has started. Adds the member's
+/// directories to `opened` once they are in their final place.
+async fn start(
+    plan: Plan,
+    opened: &mut Vec<RealDirectory>,
+) -> Result<(Server, Option<Gossip>, Settings), RunError> {
     let (directory, mut serve) = (plan.settings.directory.clone(), plan.serve);
     if !plan.is_in_place {
         exchange::finish(&directory).map_err(|error| RunError::Move(directory.clone(), error))?;
@@ -286,7 +304,10 @@ async fn start(plan: Plan) -> Result<(Server, Option<Gossip>, Settings), RunErro
         let discovery = attach(gossip.discover(&directory, &startup.settings.peers));
         prepared = Some(discovery.await.map_err(StartError::System)??);
     }
-    let settings = startup.settings.clone();
+    let (settings, own) = (startup.settings.clone(), startup.member_directory()?);
+    // If the directory cannot be created, the node reports that.
+    opened.extend(RealDirectory::open(&own));
+    opened.extend(store_directory(&own));
     let starting = startup.start(|node| {
         let mut node = node.max_cluster_version(plan.max_cluster_version);
         if plan.max_cluster_version < RESERVATIONS_SINCE_VERSION {

@@ -1,5 +1,5 @@
-//! The command line. The exit code is 0 if the program ended as requested, 1 if it failed, and 2
-//! for an invalid command line.
+//! The command line. The exit code is 0 if the program ended as requested, 1 if it failed, 2 for
+//! an invalid command line, and 3 if a member has lost its directory.
 
 mod commands;
 
@@ -21,6 +21,9 @@ use crate::options::{Options, OptionsError};
 use crate::run::{Ending, RunError, run_until};
 use crate::system::{release_freed_memory_promptly, restart, say};
 use commands::Command;
+
+/// The exit code of a member that a supervisor must not restart, because it would start empty.
+const DIRECTORY_LOST: u8 = 3;
 
 /// A replicated key-value store for etcd's clients.
 ///
@@ -110,16 +113,19 @@ pub fn main() -> ExitCode {
         return ExitCode::FAILURE;
     };
     let result = match command {
-        Some(command) => runtime.block_on(command.run()).map_err(|why| report(&why)),
+        Some(command) => {
+            let ran = runtime.block_on(command.run());
+            ran.map(|()| ExitCode::SUCCESS).map_err(|why| report(&why))
+        }
         None => runtime.block_on(serve(options, findings)),
     };
     // Do not wait for a command that was interrupted.
     runtime.shutdown_background();
-    result.map_or(ExitCode::FAILURE, |()| ExitCode::SUCCESS)
+    result.unwrap_or(ExitCode::FAILURE)
 }
 
 /// Runs a member. Errors go to its log.
-async fn serve(options: Options, findings: Findings) -> Result<(), ()> {
+async fn serve(options: Options, findings: Findings) -> Result<ExitCode, ()> {
     let explain = |why: &dyn Display| format!("{why}{}", findings.sources_of(&why.to_string()));
     let started = options.monitoring.start_log();
     started.unwrap_or_else(|why| invalid(explain(&why)));
@@ -129,7 +135,7 @@ async fn serve(options: Options, findings: Findings) -> Result<(), ()> {
     let planning = async { tokio::task::spawn_blocking(move || options.plan()).await };
     let planned = tokio::select! {
         biased;
-        () = &mut signal => return Ok(()),
+        () = &mut signal => return Ok(ExitCode::SUCCESS),
         planned = planning => planned,
     };
     let plan = match planned.map_err(|why| tracing::error!(target: FATAL, "{why}"))? {
@@ -159,10 +165,11 @@ async fn serve(options: Options, findings: Findings) -> Result<(), ()> {
                 if error.kind() == StartErrorKind::OtherCluster);
             let error = is_foreign.then_some("cluster ID mismatch");
             tracing::error!(target: FATAL, error, "{}", explain(&why).replace("\n--", ". --"));
-            return Err(());
+            let is_lost = matches!(why, RunError::DirectoryLost(_));
+            return is_lost.then_some(DIRECTORY_LOST.into()).ok_or(());
         }
     }
-    Ok(())
+    Ok(ExitCode::SUCCESS)
 }
 
 fn greet(_: &Server, urls: &str) {

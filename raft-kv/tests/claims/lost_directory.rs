@@ -3,7 +3,117 @@
 use raft_kv_server::proto::etcdserverpb::kv_client::KvClient;
 
 use crate::directory::shell;
-use crate::support::{Sandbox, put, until};
+use crate::support::{Member, Sandbox, in_repository, put, start_all, until};
+
+/// Waits for the exit code of a lost directory, after which our unit must not restart the member.
+async fn stays_down(member: &mut Member) {
+    assert_eq!(member.exited().await.code(), Some(3));
+    member.logged("deleted, moved or replaced").await;
+    let unit = std::fs::read_to_string(in_repository("raft-kv/deploy/raft-kv.service")).unwrap();
+    let lists = unit
+        .lines()
+        .filter_map(|it| it.strip_prefix("RestartPreventExitStatus="));
+    assert!(lists.flat_map(str::split_whitespace).any(|it| it == "3"));
+}
+
+#[tokio::test]
+async fn a_single_member_has_its_data_once_the_directory_is_back() {
+    let sandbox = Sandbox::new();
+    let mut member = sandbox.plain("a", "");
+    member.start().await;
+    member.put("key", "value").await;
+    shell(&sandbox, "mv a.etcd aside");
+    stays_down(&mut member).await;
+    shell(&sandbox, "test ! -e a.etcd; mv aside a.etcd");
+    member.start().await;
+    assert_eq!(member.all_at(0).await.unwrap().count, 1);
+}
+
+#[tokio::test]
+async fn one_member_of_three_keeps_its_id_once_the_directory_is_back() {
+    let sandbox = Sandbox::new();
+    let mut members = sandbox.listed("");
+    start_all(&mut members).await;
+    let [a, b, _] = &mut members;
+    let id = a.all_at(0).await.unwrap().header.unwrap().member_id;
+    shell(&sandbox, "mv a.etcd aside");
+    stays_down(a).await;
+    until("a write without the member", async || {
+        KvClient::new(b.channel()).put(put("key", "")).await.ok()
+    })
+    .await;
+    shell(&sandbox, "test ! -e a.etcd; mv aside a.etcd");
+    a.start().await;
+    let all = a.all_at(0).await.unwrap();
+    assert_eq!((all.header.unwrap().member_id, all.count), (id, 1));
+}
+
+#[tokio::test]
+async fn a_member_that_waits_for_its_peers_stays_down_too() {
+    for files in ["a.etcd", "a.etcd/member"] {
+        let sandbox = Sandbox::new();
+        let [mut member, ..] = sandbox.listed("");
+        member.spawn();
+        member.logged("waiting for").await;
+        shell(&sandbox, &format!("mv {files} aside"));
+        stays_down(&mut member).await;
+    }
+}
+
+#[cfg(target_os = "linux")]
+#[tokio::test]
+async fn a_deletion_is_noticed_behind_a_directory_that_the_member_may_not_enter() {
+    use std::os::unix::fs::MetadataExt;
+
+    for script in [
+        "rm -r a.etcd; mkdir -m 0 a.etcd",
+        "rm -r a.etcd/member; mkdir -m 0 a.etcd/member",
+        "rm -r a.etcd/member/*; chmod 0 a.etcd/member",
+    ] {
+        let sandbox = Sandbox::new();
+        let mut member = sandbox.plain("a", "");
+        if sandbox.path("").metadata().unwrap().uid() == 0 {
+            let Some(setpriv) = harness::needs::program("setpriv") else {
+                return;
+            };
+            // Without these capabilities, permissions apply to root as they do to a user.
+            let without = "-dac_override,-dac_read_search";
+            std::os::unix::fs::symlink(&member.program, sandbox.path("raft-kv")).unwrap();
+            member.program = setpriv;
+            member.options = format!(
+                "--bounding-set={without} --inh-caps={without} ./raft-kv {}",
+                member.options
+            );
+        }
+        member.start().await;
+        member.logged("ready to serve client requests").await;
+        // The member must not see the moment in which the path leads nowhere.
+        member.signal("STOP");
+        shell(&sandbox, script);
+        member.signal("CONT");
+        stays_down(&mut member).await;
+        shell(&sandbox, "chmod -R u+rwx a.etcd");
+    }
+}
+
+#[tokio::test]
+async fn an_empty_volume_for_the_log_is_not_taken_for_data() {
+    let sandbox = Sandbox::new();
+    for (name, has_run) in [("new", false), ("old", true)] {
+        let mut member = sandbox.plain(name, "");
+        if has_run {
+            member.start().await;
+            member.stop().await;
+        }
+        let wal = format!("{name}.etcd/member/wal");
+        shell(&sandbox, &format!("mkdir -p {wal}/lost+found"));
+        member.spawn();
+        assert_eq!(member.exited().await.code(), Some(1));
+        member.logged("contains an empty member/wal").await;
+        shell(&sandbox, &format!("rm -r {wal}"));
+        member.start().await;
+    }
+}
 
 #[tokio::test]
 async fn an_idle_member_fails_once_its_files_are_deleted() {
@@ -13,8 +123,7 @@ async fn an_idle_member_fails_once_its_files_are_deleted() {
         member.start().await;
         member.logged("ready to serve client requests").await;
         shell(&sandbox, &format!("rm -r {files}"));
-        assert_eq!(member.exited().await.code(), Some(1), "{files}");
-        member.logged("deleted, moved or replaced").await;
+        stays_down(&mut member).await;
         shell(&sandbox, &format!("! ls {files}"));
     }
 }
@@ -26,7 +135,7 @@ async fn a_signal_does_not_hide_that_the_directory_is_gone() {
     member.start().await;
     member.logged("ready to serve client requests").await;
     shell(&sandbox, &format!("mv a.etcd aside; kill {}", member.pid()));
-    assert_eq!(member.exited().await.code(), Some(1));
+    stays_down(&mut member).await;
 }
 
 #[tokio::test]
@@ -48,7 +157,7 @@ async fn replacing_the_directory_of_a_busy_member_spoils_neither() {
         client.put(request).await.map(|_| acknowledged += 1).err()
     })
     .await;
-    assert!(!member.exited().await.success());
+    stays_down(&mut member).await;
     shell(&sandbox, &format!("cd a.etcd; {list} | diff - ../before"));
     member.add_options("--data-dir aside");
     member.start().await;

@@ -4,6 +4,7 @@
 //! In the *flat* layout, which older programs need, they are in the data directory itself.
 
 use std::collections::BTreeMap;
+use std::fs::ReadDir;
 use std::io;
 use std::path::{Path, PathBuf};
 
@@ -71,6 +72,12 @@ pub enum DirectoryError {
         "{0} holds the data of another service. Choose a new or empty directory with --data-dir"
     )]
     OtherService(PathBuf),
+    /// It has `member/wal` without any files, such as a volume that is meant for etcd's log.
+    #[error(
+        "{0} contains an empty member/wal. This program keeps its log directly in `member`, and \
+         cannot use a separate volume for it. Unmount member/wal if it is a volume, and delete it"
+    )]
+    EmptyWal(PathBuf),
 }
 
 /// Whether the member in the data directory already belongs to a cluster.
@@ -83,8 +90,8 @@ pub fn has_member(directory: &Path) -> bool {
 /// `snap` only after its identity.
 ///
 /// # Errors
-/// Fails if there is data of two members or of another service, a database without a log, or a log
-/// without a database.
+/// Fails if there is data of two members or of another service, a database without a log, a log
+/// without a database, or an empty `member/wal`.
 pub fn has_etcd_data(data: &Path) -> Result<bool, DirectoryError> {
     let has = |name: &str| data.join(name).exists();
     // A node writes `types` only for a state that it serializes itself.
@@ -99,6 +106,11 @@ pub fn has_etcd_data(data: &Path) -> Result<bool, DirectoryError> {
     }
     if !has("member/snap/db") && !has("member/store.redb") && has_run(&data.join("member")) {
         return Err(DirectoryError::NoStore(data.to_owned()));
+    }
+    let is_empty =
+        |mut all: ReadDir| all.all(|it| it.is_ok_and(|it| it.file_name() == "lost+found"));
+    if (is_ours || !has("member/snap")) && data.join("member/wal").read_dir().is_ok_and(is_empty) {
+        return Err(DirectoryError::EmptyWal(data.to_owned()));
     }
     match (is_ours, has("member/wal")) {
         (true, true) => Err(DirectoryError::TwoMembers(data.to_owned(), "member/wal")),

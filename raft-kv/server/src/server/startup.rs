@@ -1,5 +1,6 @@
 //! The sequence that starts a member.
 
+use std::path::PathBuf;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
@@ -92,6 +93,11 @@ impl Startup {
         &self.metrics_urls
     }
 
+    /// The directory for the member's files. Fails if the data directory cannot be used.
+    pub fn member_directory(&self) -> Result<PathBuf, StartError> {
+        Ok(directory::choose(&self.settings.directory, &self.options)?)
+    }
+
     /// Creates a cluster, joins one, or resumes with the data in the directory. `configure` can
     /// change the settings of the node, for example the transport. Returns once the member answers
     /// requests. A new member must first be accepted by a majority of the existing members.
@@ -99,8 +105,8 @@ impl Startup {
         self,
         configure: impl FnOnce(Builder<State>) -> Builder<State, T>,
     ) -> Result<Server, StartError> {
+        let own = self.member_directory()?;
         let (mut settings, options) = (self.settings, self.options);
-        let own = directory::choose(&settings.directory, &options)?;
         let is_nested = own != std::mem::replace(&mut settings.directory, own.clone());
         let cache_bytes = options.cache_bytes.unwrap_or(DEFAULT_CACHE_BYTES);
         let is_newest = options.restores_to_newest_format;

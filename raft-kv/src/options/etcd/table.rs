@@ -58,7 +58,7 @@ pub const SETTINGS: &[Setting] = &[
     time("raft-write-timeout", PEER_TIMEOUT),
     time("downgrade-check-time", Ignored("the cluster version is controlled with --max-cluster-version")),
     time("experimental-downgrade-check-time", Alias("downgrade-check-time")),
-    value("feature-gates", Ignored("the integrity checks are always on, and the other gates tune etcd's internals")),
+    value("feature-gates", Ignored("the integrity checks are always on, StopGRPCServiceOnDefrag is not implemented, and the other gates tune etcd's internals")),
 
     // Storage.
     value("snapshot-count", Works),
@@ -80,7 +80,7 @@ pub const SETTINGS: &[Setting] = &[
     value("experimental-bootstrap-defrag-threshold-megabytes", Alias("bootstrap-defrag-threshold-megabytes")),
     switch("memory-mlock", ENGINE),
     switch("experimental-memory-mlock", Alias("memory-mlock")),
-    switch("experimental-stop-grpc-service-on-defrag", ENGINE),
+    switch("experimental-stop-grpc-service-on-defrag", Ignored("a member stays in service during a defragmentation, and its requests wait")),
     switch("experimental-txn-mode-write-with-shared-buffer", ENGINE),
     switch("unsafe-no-fsync", Ignored("writes are always synced to the disk")),
     time("corrupt-check-time", Works),
