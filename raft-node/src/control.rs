@@ -73,6 +73,12 @@ impl SharedState {
         all.collect::<Vec<_>>().join(", ")
     }
 
+    /// The id for the next new member.
+    pub(crate) fn next_id(&self) -> Result<NodeId, String> {
+        let why = || format!("no id is left above {}", self.highest_id);
+        self.highest_id.checked_add(1).ok_or_else(why)
+    }
+
     /// Whether node `id` is known to be no member any more.
     pub(crate) fn has_left(&self, id: NodeId) -> bool {
         id <= self.highest_id

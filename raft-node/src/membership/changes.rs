@@ -129,7 +129,7 @@ impl Membership {
             // Another node may have voted from this seat.
             let reserved =
                 reserved.filter(|id| !(shared.is_open_seat(*id) && heard.contains_key(id)));
-            let id = request.id.or(reserved).unwrap_or(shared.highest_id + 1);
+            let id = request.id.or(reserved).map_or(shared.next_id(), Ok)?;
             if admissions.reserved.contains_key(&id) {
                 return Ok(Some(change_with_member(
                     Change::Update(id),

@@ -62,18 +62,18 @@ impl Membership {
         promotion: Promotion,
     ) -> Result<NodeId, Error> {
         let context = reservation(address, promotion)?;
-        let first_new = self.shared.borrow().highest_id + 1;
+        let last_old = self.shared.borrow().highest_id;
         let mut given = 0;
         let reserving = self.propose_until(|shared| {
             match user_of(shared, address) {
-                Some(id) if id < first_new => Err(in_use(address, id)),
+                Some(id) if id <= last_old => Err(in_use(address, id)),
                 Some(id) => {
                     given = id;
                     Ok(None)
                 }
                 // If another change takes this id first, the leader drops the proposal.
                 None => {
-                    let add = ConfChange::single(Change::AddLearner(shared.highest_id + 1));
+                    let add = ConfChange::single(Change::AddLearner(shared.next_id()?));
                     Ok(Some(add.with_context(context.clone())))
                 }
             }

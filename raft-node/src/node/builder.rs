@@ -21,11 +21,17 @@ use crate::work::{Limits, Open, SaveRules};
 /// # On real machines
 ///
 /// - **Starting.** `start` waits until a majority of the list is there, or until
-///   `Builder::join_timeout`. The node logs through `tracing`; without a subscriber, it prints on
-///   standard error what it waits for. `StartError::kind` and `StopReason::kind` give the cause of
-///   a failure.
-/// - **A lost directory.** The node refuses to start. Add `join` with the address of another
-///   member, and it replaces its former self.
+///   `Builder::join_timeout`. `StartError::kind` and `StopReason::kind` give the cause of a failure.
+/// - **Logging.** The node logs through [`tracing`](https://docs.rs/tracing). Without a subscriber,
+///   it prints only the most important warnings on standard error, such as what it waits for,
+///   diverging states, failing snapshots, and addresses that cannot work.
+/// - **After the first start,** give the list to `join` *instead of* `bootstrap_with`. A node with
+///   `bootstrap_with` and an empty directory may found a new cluster, even if it also has `join`.
+/// - **A lost directory.** With `join`, the node waits for a majority of the other members, and
+///   then replaces its former self. If no majority is left, see [`backup`](crate::backup).
+/// - **A copy of a directory,** such as a snapshot of its volume, is no backup. A node that goes
+///   back to it forgets its later votes and entries, so the cluster can lose acknowledged writes.
+///   Join with an empty directory instead.
 /// - **Initial members.** All of them are voters from the start, so a node that starts late can
 ///   complete a majority. `Builder::bootstrap_with` lists the exceptions.
 /// - **A removed node, or a wrong list.** A new node enters only a cluster that expects it at its
@@ -173,10 +179,11 @@ impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
         self
     }
 
-    /// Joins the cluster through the member at this address. Can be called for several members. A
-    /// node with only this setting never creates a cluster: it waits for one. A new node without it
-    /// creates one. To give all nodes the same settings, use
-    /// [`bootstrap_with`](Builder::bootstrap_with).
+    /// Joins the cluster through the member at this address. Can be called for several members,
+    /// including this node, so that all nodes can have the same list.
+    ///
+    /// A node with this setting waits for a cluster and never creates one, unless it also has
+    /// [`bootstrap_with`](Builder::bootstrap_with). A new node with neither creates one by itself.
     ///
     /// If a member that does not answer has the same address as the new node, the new node
     /// [replaces](Builder::replace) it, unless the node [stays a learner](Builder::stay_learner).
@@ -199,9 +206,15 @@ impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
     /// [stays a learner](Builder::stay_learner) or runs an older release, the cluster
     /// [begins with one voter](Builder::begin_with_one_voter).
     ///
-    /// A new node refuses to start in two cases, unless `join` was called too. If the cluster
-    /// already has a member at its address, the node has probably lost its directory. If the cluster
-    /// does not expect it, the node was removed, or the list names a member of another cluster.
+    /// **Once the cluster exists, give the list to [`join`](Builder::join) instead.** Nodes that
+    /// have lost their directories cannot tell that from a first start. If they are a majority of
+    /// the list and no member answers, they found a second, empty cluster. Calling `join` as well
+    /// does not prevent that.
+    ///
+    /// If a member does answer, a new node refuses to start in two cases, unless `join` was called
+    /// too. If the cluster already has a member at its address, the node has probably lost its
+    /// directory. If the cluster does not expect it, the node was removed, or the list names a
+    /// member of another cluster.
     ///
     /// For a node that is already a member, the address is a [`peer`](Builder::peer).
     pub fn bootstrap_with(mut self, address: impl Into<String>) -> Self {
@@ -232,7 +245,8 @@ impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
     /// from discovery, and not from an operator who wants this node added. The node still replaces
     /// its former self after it has lost its directory. But it stays out if its address was
     /// [removed](Builder::removed_addresses), or if it has
-    /// [initial members](Builder::bootstrap_with) and the cluster does not expect it.
+    /// [initial members](Builder::bootstrap_with) and the cluster does not expect it. With initial
+    /// members, it may still found a new cluster while no member answers.
     pub fn join_automatically(mut self) -> Self {
         self.joins_automatically = true;
         self
@@ -312,6 +326,11 @@ impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
     /// [replaces](Builder::replace) a member. A new node stays a learner until the leader promotes
     /// it with [`reconfigure`](crate::Node::reconfigure). A node that is already a voter keeps its
     /// vote.
+    ///
+    /// If such a node loses its directory, it joins under a new id, but the old id stays a member.
+    /// That member never answers and is never upgraded, so it blocks new commands and versions.
+    /// [`Node::status`](crate::Node::status) lists both ids at the node's address:
+    /// [`remove`](crate::Node::remove) the lower one.
     pub fn stay_learner(mut self) -> Self {
         self.asks_for_vote = false;
         self
@@ -329,8 +348,10 @@ impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
     /// should use the same tick, and an election timeout should be many times longer than a disk
     /// write or a round trip. Opening a connection may take ten ticks plus one second, within a
     /// range of 2 to 20 seconds.
+    ///
+    /// A value below one millisecond or above one day is replaced by that limit.
     pub fn tick(mut self, tick: Duration) -> Self {
-        self.tick = tick.max(Duration::from_millis(1));
+        self.tick = tick.clamp(Duration::from_millis(1), Duration::from_secs(24 * 60 * 60));
         self
     }
 

@@ -154,7 +154,7 @@ impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
             listening,
             directory: Arc::downgrade(&directory),
             // Longer than the core's timeout, so that the core's more specific error arrives first.
-            patience: self.patience + 2 * self.tick,
+            patience: self.patience.saturating_add(2 * self.tick),
         })
     }
 

@@ -132,7 +132,7 @@ impl SimulatedDirectory {
     /// fail.
     pub fn fail_after(&self, operations: u64) {
         let mut state = lock(&self.state);
-        state.fail_at = Some(state.operations + operations);
+        state.fail_at = Some(state.operations.saturating_add(operations));
     }
 
     /// Limits the total length of the files to `bytes`. An operation that would make the files

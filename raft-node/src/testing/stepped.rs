@@ -19,6 +19,7 @@ use raft_kernel::{
 
 use super::server::{Server, Stopped, Task, transfer};
 use crate::codec;
+use crate::context::from_micros;
 use crate::core::{ELECTION_TICKS, Error, Reason, referred, snapshot_in};
 use crate::machine::{Machine, encoding};
 use crate::replica::Envelope;
@@ -242,7 +243,9 @@ impl<M: Machine, New: Machine> SteppedCluster<M, New> {
 
     /// Moves the [clocks](SteppedCluster::set_clock) of all nodes forward.
     pub fn advance_clocks(&mut self, by: Duration) {
-        self.clocks.values_mut().for_each(|clock| *clock += by);
+        for clock in self.clocks.values_mut() {
+            *clock = clock.checked_add(by).unwrap_or(from_micros(u64::MAX));
+        }
     }
 
     /// Ticks all running nodes this many times, and [settles](SteppedCluster::settle) after each

@@ -262,7 +262,9 @@ impl<M: Machine, R> Applying<M, R> {
     }
 
     fn has_reached_limit(&self) -> bool {
-        self.has_risen || self.entries >= self.limits.entries || self.bytes >= self.limits.bytes
+        let is_full = self.entries >= self.limits.entries || self.bytes >= self.limits.bytes;
+        // With a limit of 0, an idle node would otherwise write one snapshot after another.
+        self.has_risen || is_full && self.entries > 0
     }
 
     /// Saves a state machine that keeps its own state, if a save is due. Returns the index of the

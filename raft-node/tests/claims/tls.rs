@@ -51,6 +51,17 @@ async fn the_transport_passes_the_conformance_suite() {
     raft_node::testing::suites::transport(tls.over(MemoryTransport::new()), ADDRESS).await;
 }
 
+#[tokio::test]
+async fn the_extremes_of_a_timeout_and_of_a_validity_work() {
+    let site = Site::new();
+    let files = authority(&site, "ca").node("one", &["127.0.0.1"], valid_for(u16::MAX));
+    let tls = tls(files.expect("the authority issues a certificate"));
+    for timeout in [Duration::ZERO, Duration::MAX] {
+        let tls = tls.clone().handshake_timeout(timeout);
+        raft_node::testing::suites::transport(tls, ADDRESS).await;
+    }
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn three_nodes_replicate_over_tls() {
     let site = Site::new();
