@@ -55,7 +55,8 @@ pub(super) struct Shared<M: Machine> {
 
 struct State<M: Machine> {
     applying: Applying<M, Read<M>>,
-    /// The first error that a job returned. A panic is not recorded here: it poisons the lock.
+    /// The first error that a job returned. A panic outside [`apply_entries`] is not recorded
+    /// here: it poisons the lock.
     failure: Option<StopReason>,
 }
 
@@ -109,7 +110,7 @@ impl<M: Machine> Shared<M> {
             if !applying.is_quick(&apply.work.entries) {
                 return Ok(Attempt::NotNow(apply));
             }
-            let applied = applying.apply(apply)?;
+            let applied = apply_entries(applying, apply)?;
             Ok(Attempt::Done(applied, applying.has_more_to_do()))
         })
     }
@@ -124,6 +125,17 @@ enum Attempt<O> {
     /// The entries were applied. The flag says whether the thread has something to do now.
     Done(Applied<O>, bool),
     NotNow(Apply),
+}
+
+/// Applies entries, and turns a panic into a failure that names the entry.
+pub(super) fn apply_entries<M: Machine>(
+    applying: &mut Applying<M, Read<M>>,
+    apply: Apply,
+) -> Result<Applied<M::Output>, StopReason> {
+    catch_unwind(AssertUnwindSafe(|| applying.apply(apply))).unwrap_or_else(|_| {
+        let why = format!("{} at entry {}", panicked(), applying.applied().index);
+        Err(StopReason::new(StopKind::StateMachine, why))
+    })
 }
 
 fn panicked() -> StopReason {

@@ -11,7 +11,7 @@ use tokio::sync::mpsc::UnboundedSender;
 use tokio::sync::watch;
 
 use super::reading::Read;
-use super::state_machine::{Shared, ToApply};
+use super::state_machine::{Shared, ToApply, apply_entries};
 use crate::core::Unneeded;
 use crate::divergence::Findings;
 use crate::machine::Machine;
@@ -297,7 +297,7 @@ fn apply_one<M: Machine, R: std::io::Read>(
 ) -> Result<Vec<Read<M>>, StopReason> {
     Ok(match job {
         ToApply::Entries(apply) => {
-            let applied = applying.apply(apply)?;
+            let applied = apply_entries(applying, apply)?;
             let _ = reports.send(Done::Applied {
                 work: applied.work,
                 effects: applied.effects,

@@ -4,6 +4,7 @@ use std::time::Instant;
 
 use raft_kernel::{AppendWork, EntryId, HardState, Index};
 
+use crate::alert::alert;
 use crate::core::{LogLimit, Unneeded, referred};
 use crate::store::{
     LogReader, LogStore, SnapshotInfo, SnapshotStore, Stable, StableStore, StoreError,
@@ -89,10 +90,20 @@ impl<L: LogStore, S: StableStore, N: SnapshotStore> DiskWriter<L, S, N> {
         }
         let index = machine.map_or(0, |at| at.index).max(snapshot_index);
         let last = disk_writer.log.reader().last_index();
+        let commit = disk_writer.log.commit();
+        // A commit index is recorded after its entries, and `Wal` writes it with the last of them.
+        if commit > last {
+            alert!(
+                warn,
+                "the log ends at entry {last}, but the stored commit index is {commit}. This node \
+                 has lost committed entries, unless a custom `LogStore` wrote that index before \
+                 them. If the other members form a majority, replace this node with a new one"
+            );
+        }
         let hard_state = HardState {
             term: saved.term,
             vote: saved.vote,
-            commit: disk_writer.log.commit().max(index).min(last),
+            commit: commit.max(index).min(last),
         };
         Ok((disk_writer, Found { hard_state, source }))
     }

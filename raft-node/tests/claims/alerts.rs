@@ -118,6 +118,19 @@ async fn scenario() -> Result<(), Box<dyn std::error::Error>> {
                 .await?;
             until(&node, |_| node.counters().state_comparisons > 1).await;
         }
+        "commit" => {
+            let start = || site.node("one").patience(harness::TIMEOUT).start();
+            let node = start().await?;
+            node.propose(7).await?;
+            node.stop().await;
+            start().await?.stop().await;
+            let files = RealDirectory::open(&site.directory("one"))?;
+            let mut log = Wal::open(files, WalSettings::default())?;
+            log.set_commit(100);
+            log.sync()?;
+            drop(log);
+            assert_eq!(start().await?.propose(8).await?, 2);
+        }
         "wildcard" => {
             let node = site.node_with::<List>("one").advertise("0.0.0.0:2380");
             node.start().await?.stop().await;
@@ -155,6 +168,13 @@ fn divergence_a_failing_snapshot_and_a_wildcard_address_are_printed() {
         let (_, errors) = run(scenario, "UTC");
         assert!(errors.contains(message), "{scenario}: {errors}");
     }
+}
+
+#[test]
+fn a_node_whose_commit_index_is_beyond_its_log_warns_and_starts() {
+    let (_, errors) = run("commit", "UTC");
+    assert_eq!(errors.lines().count(), 1, "{errors}");
+    assert!(errors.contains("stored commit index is 100"), "{errors}");
 }
 
 #[test]

@@ -434,25 +434,37 @@ async fn nodes_that_join_at_the_same_time_get_different_ids() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_node_whose_state_machine_panics_stops_and_says_so() {
+async fn a_panic_in_apply_names_its_entry_and_a_repaired_program_recovers_everything() {
     #[derive(Default, serde::Serialize, serde::Deserialize)]
-    struct Faulty;
+    struct Faulty(Vec<u64>);
     impl raft_node::StateMachine for Faulty {
-        type Command = ();
-        type Output = ();
+        type Command = u64;
+        type Output = u64;
 
-        fn apply(&mut self, (): ()) {
-            panic!("a mistake of the user");
+        fn apply(&mut self, number: u64) -> u64 {
+            self.0.push(number);
+            assert_ne!(number, 13, "a mistake of the user");
+            self.0.len() as u64
         }
     }
-    let site = Site::new();
-    let node = site.node_with::<Faulty>("one");
-    let node = node.patience(Duration::from_secs(120)).start().await;
-    let node = node.expect("the node creates a cluster");
-    let outcome = node.propose(()).await;
+    let (site, patience) = (Site::new(), Duration::from_secs(120));
+    let faulty = || site.node_with::<Faulty>("one").patience(patience).start();
+    let node = faulty().await.expect("the node creates a cluster");
+    assert_eq!(node.propose(7).await, Ok(1));
+    let index = node.status().await.expect("the node runs").last + 1;
+    let outcome = node.propose(13).await;
     assert!(matches!(outcome, Err(Error::Unknown(_))), "{outcome:?}");
-    let why = node.stopped_because().await;
-    assert!(why.contains("panicked"), "{why}");
+    let expected = format!("the state machine has panicked at entry {index}");
+    assert_eq!(node.stopped_because().await, expected);
+    node.stop().await;
+
+    let again = faulty().await.expect("the node starts");
+    assert_eq!(again.stopped_because().await, expected);
+    again.stop().await;
+
+    let repaired = site.node("one").patience(patience).start().await;
+    let repaired = repaired.expect("the node starts");
+    assert_eq!(repaired.read(|it| it.0.clone()).await, Ok(vec![7, 13]));
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -132,7 +132,7 @@ async fn a_panic_in_a_quick_command_stops_the_node() {
     let node = start(&directory).await;
     while node.propose(true).await.is_ok() {}
     let why = node.stopped_because().await;
-    assert!(why.contains("panicked"), "{why}");
+    assert!(why.contains("panicked at entry"), "{why}");
     assert_eq!(
         node.stopped().await.kind(),
         raft_node::StopKind::StateMachine
