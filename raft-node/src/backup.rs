@@ -1,11 +1,27 @@
 //! Backups, and new clusters that are made from them.
 //!
 //! [`Node::backup`] writes a backup while the cluster runs. [`restore`] turns it into the first node
-//! of a new cluster, which the others then join with empty directories. [`recover`] does the same
-//! with the directory of a survivor, after the majority of a cluster is lost.
+//! of a new cluster. [`recover`] does the same with the directory of a survivor, after the majority
+//! of a cluster is lost.
 //!
-//! The new cluster has its own id, so the old members cannot mix with it. Indexes, the time and the
-//! cluster's version continue where they were.
+//! # Steps
+//!
+//! 1. Stop all nodes, and keep them from restarting. If you cannot reach a machine, make sure that
+//!    it stays off: a majority of the old members would go on serving beside the new cluster.
+//! 2. On every machine, move the node's directory aside, if it still has one.
+//! 3. On one machine only, call [`restore`] or [`recover`] to create the node's directory again.
+//! 4. Start all nodes, in any order, with [`join`](crate::Builder::join) for every member's address
+//!    and without [`bootstrap_with`](crate::Builder::bootstrap_with). With `bootstrap_with`, the
+//!    empty nodes would found a cluster of their own if the restored one started late.
+//! 5. Wait until [`joined`](Node::joined) has returned on every node. Until then, the cluster
+//!    depends on its first members.
+//!
+//! The new cluster has its own id, so the old members cannot mix with it. Indexes, terms, the time
+//! and the cluster's version continue from the backup or the survivor. Whatever came later is
+//! forgotten, including the keys of [`Once`](crate::once::Once). Clients may have seen higher
+//! indexes and terms, so reset anything that uses those as fencing tokens.
+//!
+//! # Format
 //!
 //! A backup has this form, with the size of each field in bytes:
 //!
@@ -139,8 +155,8 @@ fn open(path: &Path) -> io::Result<(EntryId, Option<[Schema; 3]>, impl Read + us
 }
 
 /// Creates the first node of a new cluster in `directory`, from a backup. Returns the index of the
-/// backup's last entry. Do this on one machine only, after stopping all old members. If the call is
-/// interrupted, repeat it.
+/// backup's last entry. Do this on one machine only, as one of [these steps](self#steps). If the
+/// call is interrupted, repeat it.
 ///
 /// # Errors
 /// Fails if the file is damaged, if `M` cannot read it, or if the directory already has a node.
@@ -167,8 +183,9 @@ pub fn restore<M: Machine>(file: &Path, directory: &Path) -> Result<Index, Store
 
 /// Creates the first node of a new cluster in `directory`, from the directory of a stopped
 /// `survivor`. Returns the index of the last entry. Use this only if the majority of a cluster is
-/// lost for good, and on one machine only: on the survivor with the highest
-/// [`Reach::last`](offline::Reach).
+/// lost for good, and on one machine only, as one of [these steps](self#steps). Choose the survivor
+/// whose [`Reach::last`](offline::Reach) has the highest term, and among those the highest index.
+/// [`offline::salvage`] shows it.
 ///
 /// The new cluster has all entries of the survivor, also those that were never acknowledged.
 /// Commands that reached only the lost members are missing. The survivor's data stays in place.

@@ -24,7 +24,8 @@ pub struct Context {
     ///
     /// An expiry that must survive a wrong clock should not use this time. Let a
     /// [`while_leader`](crate::Node::while_leader) task measure it with an
-    /// [`Instant`](std::time::Instant), and propose a command that names what has expired.
+    /// [`Instant`](std::time::Instant), and propose a command that names what has expired, and
+    /// its last renewal. `apply` must ignore that command if there has been another renewal since.
     pub time: SystemTime,
     /// The cluster's version.
     pub version: u32,

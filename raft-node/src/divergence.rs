@@ -37,8 +37,9 @@
 //!    instead of stopping it.
 //! 2. **If a majority has the right state, replace the others,** one at a time. Make sure that a
 //!    member of that majority [leads](crate::Node::lead), because the leader sends its state. Stop
-//!    the wrong node, and let it [join](crate::Builder::join) with an empty directory.
-//! 3. **Otherwise, [restore](crate::backup::restore) the cluster** with a corrected program. Take the
+//!    the wrong node, and start it with an empty directory and [`join`](crate::Builder::join), but
+//!    without `bootstrap_with`. Wait for [`joined`](crate::Node::joined) before you stop the next.
+//! 3. **Otherwise, [restore](crate::backup#steps) the cluster** with a corrected program. Take the
 //!    [backup](crate::Node::backup) on the member whose state you want to keep, before you restart
 //!    it: a restart applies the latest commands again.
 //!

@@ -7,7 +7,8 @@ use raft_kernel::NodeId;
 /// Why a proposal or a read failed.
 ///
 /// A retry is safe after [`NotDone`](Error::NotDone). After [`Unknown`](Error::Unknown), a retry
-/// may apply the command twice.
+/// may apply the command twice, unless it has the same [key](crate::once). An error describes only
+/// its own attempt: if a retry after `Unknown` fails with `NotDone`, the outcome is still unknown.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Error {
     /// The request had no effect, and never will.

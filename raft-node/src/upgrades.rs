@@ -90,6 +90,8 @@
 //!
 //! `serde_json::value::RawValue` cannot be stored; use a `Value` or a `String`.
 //!
+//! A field that `skip_serializing_if` skips comes back as its default, so skip only that value.
+//!
 //! A new node refuses to start if its first state fails that test; in version 1, only a state with
 //! types such as those above is tested at the start. If a later state fails, the node logs a
 //! warning, counts it in [`Node::failures`](crate::Node::failures), and cannot write backups. It
@@ -133,7 +135,8 @@
 //! [`migrate`](crate::StateMachine::migrate) there and takes a snapshot, and new members never get
 //! the earlier entries. [`Context::version`](crate::Context::version) tells `apply` which rules
 //! hold. [`max_cluster_version`](crate::Builder::max_cluster_version) delays the rise, so that you
-//! can still roll back.
+//! can still roll back. A member that is lost, even a [learner](crate::Builder::stay_learner),
+//! prevents the rise until you [`remove`](crate::Node::remove) it.
 //!
 //! To replace a field:
 //!

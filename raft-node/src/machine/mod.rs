@@ -47,6 +47,30 @@ use encoding::{Readers, StateType};
 ///     }
 /// }
 /// ```
+///
+/// # If `apply` panics
+///
+/// The node stops, and [the reason](crate::Node::stopped) names the entry. Since the command is in
+/// the log, every node stops there, and does so again after a restart. Nothing is lost: keep the
+/// directories, and start a repaired program on all of them. It applies the log again, so it must
+/// give the earlier commands the same effect as before.
+///
+/// # If `apply` hangs
+///
+/// A node does not notice that `apply`, or a closure that reads the state, never returns. Its own
+/// commands and reads time out, but it keeps voting and storing entries. That can stall the whole
+/// cluster in two ways:
+///
+/// - **A leader does not step down.** The other nodes' commands succeed until 64 MiB of them wait
+///   to be applied on the leader. From then on, it accepts no more.
+/// - **A follower does not campaign** while a change of the members waits to be applied. If the
+///   leader is then lost, that follower still refuses its vote to any node with fewer entries. If
+///   the others need that vote, the cluster has no leader until the follower recovers.
+///
+/// So watch each node's [`Status`](crate::Status), and restart the process if `applied` stands
+/// still below `commit` for longer than your slowest command or restore takes. Do not wait for
+/// [`stop`](crate::Node::stop), which itself waits for `apply`. A [quick](Machine::is_quick)
+/// command that hangs can block `status` too, so give that call a timeout.
 pub trait StateMachine: Default + Serialize + DeserializeOwned + Send + 'static {
     /// A command that clients propose.
     type Command: Serialize + DeserializeOwned + Send + 'static;
@@ -59,7 +83,8 @@ pub trait StateMachine: Default + Serialize + DeserializeOwned + Send + 'static 
 
     /// Whether members also [compare](crate::divergence) the order of the elements in each list. Set
     /// this only if the state has no `HashSet`, no `BinaryHeap` and no list that is written from a
-    /// `HashMap`, because serde shows them all as lists.
+    /// `HashMap`, because serde shows them all as lists. It catches the classic mistake of an
+    /// `apply` that runs `queue = map.keys().collect()` on a `HashMap`.
     const IS_ORDERED: bool = false;
 
     /// Whether to read stored data even if these types drop, round or misread some of it. See
@@ -115,8 +140,8 @@ pub type Image = Box<dyn FnOnce(&mut dyn Write) -> io::Result<()> + Send>;
 ///   Implement `open` and `save` too. The node calls `save` periodically, and passes a *note* that
 ///   records how far the log has been applied. The state machine must store the note and its state
 ///   in one transaction. After a restart, the node continues from the last save, and replays the
-///   later commands from the log. So the state machine's writes between two saves need not be
-///   durable. The node takes a snapshot only when another node needs one. It writes the snapshot to
+///   later commands from the log. So a restart must discard whatever the state machine has written
+///   since that save. The node takes a snapshot only when another node needs one. It writes the snapshot to
 ///   a file and removes it afterwards or, if disk space is short, streams it without a file.
 ///   `raft-kv-store` is such a state machine.
 ///
@@ -244,6 +269,10 @@ pub trait Machine: Send + 'static {
     /// state must not contain the effect of any command after that save, because the node applies
     /// those later commands again. If there is no note, the state must be that of
     /// [`new`](Machine::new).
+    ///
+    /// What this returns must be durable, because the node may delete the entries that it covers.
+    /// If the last run ended during a `save`, that save may exist only in the page cache. Write it
+    /// again and sync it, unless your database does that when it recovers.
     ///
     /// By default, a machine keeps no files. The node then writes snapshots, and restores the
     /// newest one.

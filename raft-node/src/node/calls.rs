@@ -52,7 +52,8 @@ impl<M: Machine> Node<M> {
     }
 
     /// Waits until a majority has confirmed the leader, like [`catch_up`](Node::catch_up), but
-    /// does not wait for any entry to be applied.
+    /// does not wait for any entry to be applied. That leader may be another node, so check
+    /// [`leads_in`](Node::leads_in) afterwards if you rely on what this node keeps as the leader.
     pub async fn confirm_leader(&self) -> Result<(), Error> {
         let (answer, result) = oneshot::channel();
         let request = Request::Read(Read::Confirm(answer));

@@ -36,6 +36,7 @@ use crate::divergence::Findings;
 use crate::machine::{Machine, encoding};
 use crate::membership::changes::Membership;
 use crate::membership::leaving;
+use crate::replica::Member;
 use crate::stop::{StopKind, StopReason};
 use crate::timeline::{self, Step};
 use crate::transport::{CallPool, Inbox, Local, PeerTraffic, Question, Transport, ask};
@@ -177,9 +178,17 @@ impl<M: Machine> Node<M> {
         }
         let mut result = result.await;
         if let Ok(Err(Error::NotDone(Reason::Incompatible { node, why }))) = &mut result
-            && let Some(member) = self.membership.shared.borrow().members.get(node)
+            && let members = &self.membership.shared.borrow().members
+            && let Some(Member { address, .. }) = members.get(node)
         {
-            *why = format!("{why}. That node is at {}", member.address);
+            let mut later = members.iter().filter(|(id, _)| *id > node);
+            *why = match later.find(|(_, it)| it.address == *address) {
+                None => format!("{why}. That node is at {address}"),
+                Some((successor, _)) => format!(
+                    "{why}. That node was at {address}, where node {successor} has joined since. \
+                     If it has lost its directory, call `Node::remove({node})`"
+                ),
+            };
         }
         let output =
             result.unwrap_or_else(|_| Err(Error::Unknown(self.membership.stop_reason())))?;

@@ -116,8 +116,11 @@ impl<M: Machine> Node<M> {
     /// gets the term, and is called at most once per term, after the node has applied the commands
     /// of earlier terms. Its future is dropped when the leadership ends.
     ///
-    /// A leader that is cut off takes up to two election timeouts to notice, so two tasks may
-    /// briefly overlap. Act through commands, or pass the term along as a fencing token.
+    /// The tasks of two nodes can overlap. A leader that is cut off takes up to two election
+    /// timeouts to notice, and a paused process can resume its task at any later time. Commands
+    /// from such a task still reach the new leader. So act through commands that `apply` ignores if
+    /// they are out of date, or pass the term as a fencing token to a system that refuses any term
+    /// below the highest that it has seen.
     pub async fn while_leader<F: Future>(&self, mut task: impl FnMut(Term) -> F) -> StopReason {
         let mut leadership = self.leadership();
         let leads = |now: &Leadership| now.leader == Some(self.id());

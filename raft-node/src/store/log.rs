@@ -21,12 +21,19 @@ pub trait LogStore: Send + 'static {
 
     /// Appends consecutive entries. The first may replace an existing entry, which also removes all
     /// entries after it. The new entries need not be durable before [`sync`](LogStore::sync).
+    ///
+    /// A crash must leave the log as it was before this call or after some of the new entries. It
+    /// must never leave a gap, or a removed entry after a new one.
     fn append(&mut self, entries: &[Entry]) -> Result<(), StoreError>;
 
     /// The highest recorded commit index.
     fn commit(&self) -> Index;
 
     /// Records a commit index. It need not be durable before the next [`sync`](LogStore::sync).
+    ///
+    /// It must not become durable before the entries that were appended earlier. Otherwise, a crash
+    /// could leave it pointing at old entries that they were to replace, which the node would then
+    /// apply. One atomic write for both is the simplest way to ensure that.
     fn set_commit(&mut self, commit: Index);
 
     /// Returns once everything appended and recorded would survive a power failure.

@@ -27,6 +27,9 @@
 //! | `types` | describes the types of a `StateMachine`, so that a changed program does not misread data of version 1. It may hold [some commands](crate::upgrades#version-1) as examples |
 //! | `lock` | prevents a second process from using the directory. A running node stops if it is deleted |
 //!
+//! Each node reserves a whole segment of its log at once. Data that you delete from the state stays
+//! in the log until a snapshot frees its whole segment.
+//!
 //! A state machine can add its own files. The format of each file is documented in the module that
 //! writes it. After a crash, a torn last write is detected and dropped. This is safe, because it
 //! was never acknowledged. Any other damage stops the node with an error that names the file and
@@ -72,7 +75,8 @@
 //! The log, the votes, the snapshots, the addresses and the connections are behind five traits:
 //! `LogStore`, `StableStore`, `SnapshotStore`, `PeerStore` and `Transport`. Pass your own
 //! implementations to `Builder::stores` and `Builder::transport`, and check them with the
-//! conformance tests in `testing::suites`.
+//! conformance tests in `testing::suites`. Those tests cannot cut the power, so review your stores
+//! against what each method's documentation requires after a crash.
 
 pub(crate) mod charter;
 mod error;

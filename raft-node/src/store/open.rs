@@ -22,6 +22,10 @@ pub trait Stores: Send + Sync + 'static {
 
     /// Opens all stores. `directory` exists, and only this process uses it until the node has
     /// stopped. Everything that an earlier run made durable must still be there.
+    ///
+    /// Everything that the stores then report must be durable, because the node acknowledges it
+    /// without another write. After a killed process or a failed sync, the last write may exist only
+    /// in the page cache, so write it again and sync it.
     fn open(&self, directory: &Path) -> Result<OpenStores<Self>, StoreError>
     where
         Self: Sized;

@@ -45,7 +45,8 @@ pub trait StableStore: Send + 'static {
     /// The state that was saved last, if any.
     fn load(&self) -> Result<Option<Stable>, StoreError>;
 
-    /// Saves the state, and returns once it would survive a power failure.
+    /// Saves the state, and returns once it would survive a power failure. A crash must leave
+    /// either the whole old state or the whole new one.
     fn save(&mut self, stable: &Stable) -> Result<(), StoreError>;
 }
 

@@ -9,7 +9,8 @@
 //! # async fn start<M: Machine>() -> Result<Node<M>, Box<dyn std::error::Error>> {
 //! let address = "node1.example:7000";
 //! let tls = Tls::open(Files::new("ca.crt", "tls.crt", "tls.key"), address)?;
-//! let node = Node::open("data").transport(tls).listen(address).start().await?;
+//! let node = Node::open("data").transport(tls).listen(address);
+//! let node = node.join("node2.example:7000").start().await?;
 //! # Ok(node)
 //! # }
 //! ```
@@ -22,6 +23,11 @@
 //!
 //! To protect a port for your own clients too, open [`Credentials`] for [`Port::Client`], and pass
 //! each connection to [`Tls::admit`].
+//!
+//! This feature enables the `ring` provider of `rustls`. If your program also has the default
+//! provider, `aws-lc-rs`, its own calls of `ClientConfig::builder()` or `ServerConfig::builder()`
+//! panic unless it has chosen one first, for example with
+//! `rustls::crypto::ring::default_provider().install_default()`.
 
 mod authority;
 mod credentials;

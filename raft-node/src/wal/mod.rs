@@ -48,8 +48,9 @@ const SECTOR: usize = 512;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct WalSettings {
     /// The size of a segment in bytes. Disk space is reserved, and freed by compaction, in units of
-    /// this size. A write that exceeds this size gets a larger segment. Segments are smaller while
-    /// less than four times this size is free.
+    /// this size. A write that exceeds this size gets a larger segment. Segments after the first
+    /// are smaller while less than four times this size is free. A start reads each segment as a
+    /// whole, so a segment must fit in memory.
     pub segment_bytes: u64,
     /// The maximum size of the entries cached in memory, in bytes. Older entries are read from the
     /// files.

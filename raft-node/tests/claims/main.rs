@@ -9,6 +9,7 @@ mod cluster;
 mod counters;
 mod directory;
 mod divergence;
+mod extremes;
 mod failover;
 mod founding;
 mod hostile;
@@ -19,6 +20,7 @@ mod nodes;
 mod once;
 mod own_state;
 mod quick;
+mod readme;
 // `cargo test-all` runs these too, because raft-kv enables the feature.
 #[cfg(feature = "tls")]
 mod tls;

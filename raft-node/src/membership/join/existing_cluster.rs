@@ -55,7 +55,7 @@ impl<T: Transport> Joiner<T> {
             let why = format!(
                 "the node at {first} already belongs to a cluster, which has a member at this \
                  node's address. If this node has lost its directory, it must join that cluster as \
-                 a new member: call `Builder::join` with {first}"
+                 a new member: call `Builder::join` with {first}, instead of `bootstrap_with`"
             );
             return Err(StartError::new(StartErrorKind::ClusterExists, why));
         }
