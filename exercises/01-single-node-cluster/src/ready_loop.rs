@@ -6,6 +6,9 @@
 //! `lead` runs the loop and ticks the node until it is the leader. It must also terminate if the
 //! node never becomes the leader.
 //!
+//! You need not limit the number of turns. If you do, `lead` must still finish work that takes
+//! about 50 turns, and must return an error or panic when it reaches your limit.
+//!
 //! You need these methods of the engine: `raft.has_ready()`, `raft.ready()`, `raft.advance(ready)`,
 //! `raft.tick()`, `raft.role()` and `raft.apply_conf_change(change)`. A `Ready` has
 //! `ready.append.entries`, `ready.append.hard_state` and `ready.apply.entries`. The storage has

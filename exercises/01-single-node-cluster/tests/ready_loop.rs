@@ -1,5 +1,6 @@
 //! Tests what a loop stores, in what order, and that it always terminates.
 
+use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use ch01_single_node_cluster::{NODE, config, start};
@@ -127,20 +128,37 @@ fn check_that_entries_are_stored_before_advance() {
     );
 }
 
-fn check_work_for_many_turns() {
+/// A leader with `entries` proposals, of which it applies only one in each turn.
+fn busy_leader(entries: u32) -> (RawNode<MemoryStorage>, MemoryStorage) {
     let (mut config, storage) = (config(1), MemoryStorage::new());
     config.max_applying_bytes = 1;
     let mut raft = RawNode::new(&config, storage.clone()).expect("a new node");
     raft.bootstrap([(NODE, "")]).expect("a new cluster");
     elect(&mut raft, &storage);
-    for _ in 0..1200 {
+    for _ in 0..entries {
         raft.propose(vec![10]).expect("a proposal");
     }
-    // An answer may guard against an endless loop, as long as it does not report success.
+    (raft, storage)
+}
+
+fn check_work_for_many_turns() {
+    let (mut raft, storage) = busy_leader(48);
+    let outcome = lead(&mut raft, &storage, MAX_TICKS);
+    let has_ready = raft.has_ready();
     assert!(
-        lead(&mut raft, &storage, MAX_TICKS).is_err() || !raft.has_ready(),
-        "The leader had many entries, and applied only one in each turn. lead() returned Ok with \
-         work left. No fixed number of turns is enough: go on until has_ready() is false."
+        outcome.is_ok() && !has_ready,
+        "The leader had work for about 50 turns. lead() returned {outcome:?}, and has_ready() is \
+         {has_ready}. No fixed number of turns is enough: go on until has_ready() is false. A guard \
+         against an endless loop must allow far more turns."
+    );
+
+    // An answer may guard against an endless loop, with an error or with a panic.
+    let (mut raft, storage) = busy_leader(1200);
+    let outcome = catch_unwind(AssertUnwindSafe(|| lead(&mut raft, &storage, MAX_TICKS)));
+    assert!(
+        !matches!(outcome, Ok(Ok(_))) || !raft.has_ready(),
+        "The leader had work for over a thousand turns, and lead() returned Ok with work left. Go \
+         on until has_ready() is false. If you limit the turns, reaching the limit is a failure."
     );
 }
 
