@@ -3,6 +3,8 @@
 # Load this file with `source`, in a folder that holds the program raft-kv.
 
 # ANCHOR: client
+# Forget any settings for another cluster.
+unset "${!ETCDCTL_@}"
 export ETCDCTL_ENDPOINTS=https://127.0.0.1:12379,https://127.0.0.1:22379,https://127.0.0.1:32379
 export ETCDCTL_CACERT=certs/client/ca.crt
 export ETCDCTL_CERT=certs/client/tls.crt ETCDCTL_KEY=certs/client/tls.key
@@ -92,9 +94,15 @@ revision_of() {
 # Reads the output of `etcdctl get`, in which each key and value must be one plain word, and creates
 # the keys that are missing. Each transaction checks again that all of its 100 keys still are.
 put_back() {
+    local word='[[:alnum:]/][[:alnum:]/_.:-]*'
+    paste - - >pairs
+    if grep -qvxE "${word}[[:blank:]]$word" pairs; then
+        echo "nothing put back: a key or a value is not one plain word. Use the manual's put_back" >&2
+        return 1
+    fi
     etcdctl get --prefix "" --keys-only >stored || return
     # shellcheck disable=SC2016 # The inner shell expands "$@".
-    paste - - | awk 'FILENAME == "stored" { stored[$0]; next } !($1 in stored)' stored - |
+    awk 'FILENAME == "stored" { stored[$0]; next } !($1 in stored)' stored pairs |
         xargs -r -n 200 bash -c '{
             printf "mod(\"%s\") = \"0\"%.0s\n" "$@"; echo
             printf "put %s %s\n" "$@"; echo; echo
