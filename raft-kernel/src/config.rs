@@ -16,8 +16,12 @@ const MAX_ELECTION_TICKS: u32 = 1_000_000;
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[allow(clippy::struct_excessive_bools)] // Each bool is a named switch for one feature.
 pub struct Config {
-    /// The id of this node. Must not be 0. It belongs to one storage for good: a removed node may
-    /// return with its id and its storage, but a node that has lost its storage needs a new id.
+    /// The id of this node. Must not be 0.
+    ///
+    /// It belongs to one storage and one process, so store it with the data, lock the directory,
+    /// and never start a copy. A removed node may return with its id and its storage. But a node
+    /// whose storage was lost or rolled back, for example from a backup, must be removed from the
+    /// cluster, and may return only as an empty node with a new id.
     pub id: NodeId,
     /// The seed for randomized election timeouts and for the ids of read requests.
     ///
@@ -26,8 +30,9 @@ pub struct Config {
     /// default 0, nodes draw the same timeouts a few draws apart. If they also tick in step, they
     /// can split the vote about 30 times in a row, before they notice and reseed themselves.
     ///
-    /// A node that serves reads should use a different seed after each restart. Otherwise, it could
-    /// mistake a response to a read from before the restart for the response to a new one.
+    /// A node that calls [`read_index`](crate::RawNode::read_index) must use a new seed for every
+    /// start. Otherwise, the late response to a read from before the restart can confirm a new
+    /// read, which is then stale.
     pub seed: u64,
     /// The minimum election timeout in ticks. The actual timeout is randomized between this value
     /// and twice this value (paper, section 5.2).
@@ -40,8 +45,13 @@ pub struct Config {
     /// The index of the last entry that the state machine has applied, if the state machine
     /// survived the restart. The node then continues with the next entry.
     ///
-    /// Set this to 0 if the state machine starts from the snapshot in storage. Any other value must
-    /// be at least [`InitialState::conf_index`](crate::InitialState::conf_index).
+    /// 0 means that you have restored the state machine from the snapshot in storage, if there is
+    /// one. The engine does not hand out that snapshot, and continues with the entry after it.
+    ///
+    /// A state machine that survives restarts must store its index atomically with its state. If
+    /// that index is below the stored snapshot's, **even if it is 0**, restore the snapshot first.
+    /// Any value other than 0 must also be at least
+    /// [`InitialState::conf_index`](crate::InitialState::conf_index).
     pub applied: Index,
     /// Whether the caller writes to storage synchronously.
     pub storage_writes: StorageWrites,
@@ -73,6 +83,9 @@ pub struct Config {
     /// leader drops proposals that would exceed this limit, with
     /// [`DropReason::TooMuchUncommitted`](crate::DropReason::TooMuchUncommitted). If no other
     /// proposal is pending, the leader accepts a proposal of any size.
+    ///
+    /// The count starts afresh in each term, so repeated elections can leave more than this in the
+    /// log.
     pub max_uncommitted_bytes: u64,
     /// The maximum amount of unacknowledged data that is sent to each follower.
     pub inflight: InflightLimit,
@@ -91,8 +104,8 @@ pub struct Config {
     pub max_pending_reads: usize,
     /// Whether a follower forwards proposals to its leader. Otherwise, it drops them.
     ///
-    /// If the transport duplicates a [forwarded proposal](crate::MessageBody::Propose), it can
-    /// commit twice.
+    /// Turn this off unless the transport never repeats a message, not even after a reconnect. A
+    /// duplicate of a [forwarded proposal](crate::MessageBody::Propose) can commit twice.
     pub forward_proposals: bool,
     /// Whether a leader refuses configuration changes that come too early: before the previous
     /// change has been applied, or before a joint configuration has been left. If this is `true`,
@@ -102,8 +115,10 @@ pub struct Config {
     /// An invalid change that does reach the log has no effect:
     /// [`apply_conf_change`](crate::RawNode::apply_conf_change) returns an error.
     ///
-    /// If this is `false`, the caller must make sure that there is only one change at a time,
-    /// because two concurrent changes can lead to two leaders in the same term.
+    /// Leave this on. It also enables a repair at the start of a node, for entries that were stored
+    /// without their hard state. If it is `false`, the caller must write the entries and the hard
+    /// state atomically, and a leader may propose a change only after it has applied all earlier
+    /// changes and all entries of earlier terms. Otherwise, committed entries can be lost.
     pub validate_conf_changes: bool,
     /// Whether a leader steps down as soon as it applies a change that removes it or makes it a
     /// learner.
@@ -120,6 +135,33 @@ pub enum StorageWrites {
     Synchronous,
     /// The caller can request further `Ready`s while it is still writing and applying. Committed
     /// entries are handed out only after their write was acknowledged.
+    ///
+    /// The caller sends [`Ready::messages`](crate::Ready::messages) at once. Instead of `advance`,
+    /// it calls [`appended`](crate::RawNode::appended) and [`applied`](crate::RawNode::applied).
+    ///
+    /// **Writes.** Put every [`AppendWork`](crate::AppendWork) into one queue, unless it
+    /// `is_empty`. Even one without data must wait its turn, because its messages may depend on an
+    /// earlier write. Send its `messages` and call `appended` only when it and all earlier writes
+    /// are stored, and make those calls in order. Several writes may share an `fsync` if a crash
+    /// can keep only their beginning, in the order that `AppendWork` gives. Your own snapshots and
+    /// compactions must not run in the middle of a write.
+    ///
+    /// **Applying.** Put every [`ApplyWork`](crate::ApplyWork) into a second queue, and call
+    /// `applied` for each in order, after its configuration changes have taken effect. Once a
+    /// received snapshot is durable, put it into the same queue, behind the older entries, *before*
+    /// you call `appended` for it. From that call on, do not pass a change that the snapshot covers
+    /// to `apply_conf_change`, even if it was already waiting in the queue.
+    ///
+    /// **Threads.** If a queue is full, keep the job and take no more messages or proposals, but go
+    /// on taking results. If a thread ends, or the apply thread makes no progress for too long,
+    /// stop the node. The engine has a [timeout for writes](Config::write_timeout), but none for
+    /// applying, which leaves two limits:
+    ///
+    /// - A leader whose apply thread hangs never steps down. It drops all proposals once
+    ///   [`max_uncommitted_bytes`](Config::max_uncommitted_bytes) are waiting.
+    /// - A voter with an unapplied configuration change does not campaign. If the other survivors'
+    ///   logs are behind its own, it does not vote for them either, so there may be no leader until
+    ///   it has applied the change.
     Asynchronous,
 }
 
@@ -200,17 +242,24 @@ pub enum ReadMode {
     /// clocks.
     #[default]
     Safe,
-    /// The leader relies on a lease, which needs no additional messages. This is correct only if
-    /// all nodes tick at the same rate, have the same `election_ticks`, and use this mode. The
-    /// engine cannot check that. Requires `check_quorum`.
+    /// The leader relies on a lease, which needs no additional messages. Requires `check_quorum`.
     ///
     /// A lease starts with a round of heartbeats that a majority answers, and lasts for one tick
     /// less than `election_ticks`. A leader without a lease, for example after an election or
     /// during a leadership transfer, confirms reads with a round of heartbeats, as in `Safe` mode.
     ///
-    /// A restarted voter has forgotten its leader and could vote for another node immediately,
-    /// which would break the lease. To prevent this, do not pass messages to a restarted node until
-    /// an election timeout has passed.
+    /// A read can be stale unless all of the following hold, and the engine cannot check any of
+    /// them:
+    ///
+    /// - Every node has this mode, the same `election_ticks`, and the same length of a tick. Switch
+    ///   all nodes to `Safe` before you change any of them.
+    /// - All clocks run at the same rate, even while a process or its machine is suspended. The
+    ///   engine leaves no margin for drift.
+    /// - **Ticks keep up with the clock.** After you receive a message or a read, and before you
+    ///   pass it to the engine, look at the clock and deliver every tick that is due. That includes
+    ///   those that you missed during a pause, such as a long `fsync`. Never deliver a tick early.
+    /// - For its first `election_ticks` ticks after a start, a node gets no messages and no call to
+    ///   `campaign`, because it has forgotten whose lease it supported.
     Lease,
 }
 

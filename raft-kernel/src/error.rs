@@ -17,7 +17,7 @@ use crate::{Index, NodeId};
 pub enum Error {
     /// A setting is invalid. The text explains which one and why.
     InvalidConfig(String),
-    /// The proposal was dropped before it was appended to any log, so it is safe to retry.
+    /// The proposal was dropped before it was appended to any log, so this attempt has no effect.
     ProposalDropped {
         /// The reason.
         reason: DropReason,
@@ -45,8 +45,10 @@ pub enum Error {
     /// itself: the node would still vote, and could help to elect a leader that lacks committed
     /// entries.
     ///
-    /// Act on the first report, and do not restart the node. Only a leader that remembers the
-    /// acknowledgement can reveal the loss, so the next election hides it.
+    /// Act on the first report, and do not restart the node. This error comes only from a leader
+    /// that remembers the acknowledgement, so the next election hides the loss.
+    /// [`Event::CommitBeyondLog`](crate::Event::CommitBeyondLog) can reveal one too, but many
+    /// losses leave no evidence at all.
     LostEntries {
         /// The leader's commit index.
         committed: Index,
@@ -74,7 +76,8 @@ pub enum Error {
 }
 
 impl Error {
-    /// Returns `true` if the node has stopped. To continue, create a new node from its storage.
+    /// Returns `true` if the node has stopped. To continue, end its threads, [recover its
+    /// storage](crate::RawNode::new), and create a new node.
     ///
     /// This is `false` for [`Error::LostEntries`], although the caller must stop the node then.
     pub fn is_fatal(&self) -> bool {

@@ -79,10 +79,33 @@
 //! }
 //! ```
 //!
-//! This program never compacts its log. In one that does, step 1 begins with
-//! `ready.append.snapshot`: store it, as [`MemoryStorage::apply_snapshot`] does, and restore the
-//! state machine from it. The caller must also report whether each snapshot that it sent has
-//! arrived; see [`RawNode::report_snapshot`].
+//! This program has no disk, no clients and no snapshots, so it leaves out most of what follows.
+//!
+//! # What the caller must do
+//!
+//! The engine cannot see your disk, your network or your clients, so a safe program has these
+//! duties. Each link leads to all the conditions. The numbers are those of the book's page "The
+//! Ready loop on one page", and `tests/claims/caller_duties` shows the harm that each duty
+//! prevents.
+//!
+//! Data is *durable* once it would survive a power failure: its file has been synced, and so has
+//! the directory if the file is new or renamed. Until then, a crash may keep any part of it.
+//!
+//! | duties | subject | conditions |
+//! |---|---|---|
+//! | D1, D2 | a node's identity, and founding a cluster | [`Config::id`], [`RawNode::bootstrap`] |
+//! | D3, D4 | recovering the storage after a crash | [`RawNode::new`] |
+//! | D5, D6 | starting the state machine, and the seed | [`Config::applied`], [`Config::seed`] |
+//! | D7 | the steps of a turn | [`Ready`] |
+//! | D8, D9, D13 | the order of writes, and failed writes | [`AppendWork`] |
+//! | D10 | applying entries | [`ApplyWork`] |
+//! | D11, D12 | ticks and the transport | [`RawNode::tick`], [`RawNode::step`] |
+//! | D14 | lost entries | [`Error::LostEntries`], [`Event::CommitBeyondLog`] |
+//! | D15, D16 | answers to clients | [`Proposed`] |
+//! | D17, D18 | reads and leases | [`RawNode::read_index`], [`ReadMode::Lease`] |
+//! | D19 to D21 | snapshots | [`AppendWork::snapshot`], [`Snapshot`], [`RawNode::report_snapshot`] |
+//! | D22 to D24 | membership | [`RawNode::apply_conf_change`], [`RawNode::propose_conf_change`], [`Config::validate_conf_changes`] |
+//! | D25 to D27 | asynchronous writes | [`StorageWrites::Asynchronous`] |
 //!
 //! # Security
 //!

@@ -17,10 +17,24 @@ use crate::{Index, NodeId, Term};
 
 /// The result of a successful proposal. Even an appended or forwarded proposal may still be lost
 /// before it is committed.
+///
+/// # Answering the client
+/// The proposal has **succeeded** when you apply an entry with the index *and* the term from
+/// [`Appended`](Proposed::Appended). A configuration change needs two more checks: the entry must
+/// still contain it, since a refused change becomes an empty entry, and
+/// [`apply_conf_change`](crate::RawNode::apply_conf_change) must accept it. A forwarded proposal
+/// has no index, so recognize it by a unique id in its payload.
+///
+/// It has certainly **failed** if proposing it returned [`Error::ProposalDropped`], or if you
+/// *apply* the entry at its index and that entry fails these checks.
+///
+/// In every other case the outcome is **unknown**, and the proposal may still commit: after a
+/// timeout, a change of leader or a restart, when its entry is overwritten in this node's log, and
+/// when a snapshot covers its index. Retry it then only if the state machine recognizes repeated
+/// commands. Once one attempt is unknown, a later attempt's failure does not settle it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Proposed {
-    /// This node is the leader, and has appended the proposal to its log. If the entry that is
-    /// later applied at `index` has a different term, the proposal was lost and must be retried.
+    /// This node is the leader, and has appended the proposal to its log.
     Appended {
         /// The leader's term.
         term: Term,

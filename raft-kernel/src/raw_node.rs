@@ -84,6 +84,26 @@ impl<S: Storage> RawNode<S> {
     /// With an empty storage, the node can [bootstrap](RawNode::bootstrap) a cluster or join one.
     /// Otherwise, it continues from its previous state.
     ///
+    /// # Recovery
+    /// A storage on a disk must be recovered before this call:
+    ///
+    /// - If you append to a file, give each record a checksum. Keep the records before the first
+    ///   one that is torn or missing, and erase everything after them before you append again. That
+    ///   is safe only for a write that was never completed. If older data is damaged, [replace the
+    ///   node](Config::id).
+    /// - Keep the log only if it starts right after the stored snapshot, or contains the snapshot's
+    ///   last entry with the same term. Any other log was about to be replaced, so discard it. The
+    ///   result must fulfil the invariants of [`Storage`].
+    /// - **Make what you recover durable.** After a process is killed, its unsynced writes are
+    ///   still in the operating system's cache, and the node would acknowledge them without asking
+    ///   for a sync. Write what you have read to new files, and rename them into place. Make each
+    ///   durable before the next, in the order that [`AppendWork`] gives. Syncing the old files is
+    ///   not enough after a failed `fsync`, because the next one may succeed without writing
+    ///   anything. The same goes for a state machine that is kept on a disk.
+    ///
+    /// Then start the state machine as [`Config::applied`] describes. Only a node that is created
+    /// [`with_events`](RawNode::with_events) can report [`Event::CommitBeyondLog`].
+    ///
     /// # Errors
     /// Returns [`Error::InvalidConfig`] if a setting is invalid or does not match the storage,
     /// [`Error::Storage`] if the storage fails, and another error if its data is inconsistent.
@@ -151,12 +171,17 @@ impl<S: Storage> RawNode<S> {
     /// Bootstraps a new cluster with these voters.
     ///
     /// Each voter has a context, which is stored in the entry that adds the voter. Call this on
-    /// every founding node, with the same voters and contexts, before the node receives any
-    /// messages.
+    /// every founding node, with the same voters and contexts, before the node gets any other
+    /// input.
     ///
-    /// If a crash can leave a write incomplete (a torn write), call this after every start. If the
-    /// write of the initial entries was torn, the node bootstraps again. If that write was
-    /// complete, the call returns [`Error::AlreadyBootstrapped`].
+    /// A node that joins later starts empty, and never calls this. An empty storage does not make a
+    /// node a founder, since its disk may have been replaced: that takes an explicit command from
+    /// the operator. Otherwise, two clusters can accept writes under one name.
+    ///
+    /// If a crash can leave the first write incomplete (a torn write), store the list of founders
+    /// before it, and call this at every start of a founder. If the write was torn, the node
+    /// bootstraps again. Otherwise, the call returns [`Error::AlreadyBootstrapped`], which you
+    /// ignore.
     ///
     /// # Errors
     /// Returns [`Error::AlreadyBootstrapped`] if the node already has a term, a vote, or entries
@@ -174,11 +199,19 @@ impl<S: Storage> RawNode<S> {
     }
 
     /// Advances the clock of the node by one tick. This triggers elections and heartbeats.
+    ///
+    /// Call this at a steady rate, and never let the loop wait for a peer or a client.
+    /// [`ReadMode::Lease`](crate::ReadMode::Lease) has stricter conditions.
     pub fn tick(&mut self) -> Result<(), Error> {
         self.guarded(Raft::tick)
     }
 
     /// Processes a message from another node.
+    ///
+    /// The transport may lose, delay and reorder messages, and may duplicate any except
+    /// [`Propose`](crate::MessageBody::Propose). It must never alter a message, or deliver one from
+    /// another cluster. It must carry messages to and from nodes that the local configuration does
+    /// not list yet, or a newcomer could never answer its leader.
     ///
     /// # Errors
     /// Unless the error [is fatal](Error::is_fatal), the message was ignored and the node
@@ -201,7 +234,7 @@ impl<S: Storage> RawNode<S> {
         self.guarded(Raft::campaign)
     }
 
-    /// Proposes a command.
+    /// Proposes a command. [`Proposed`] says when you may answer the client.
     ///
     /// # Errors
     /// Returns [`Error::ProposalDropped`] with the reason and the command.
@@ -213,7 +246,13 @@ impl<S: Storage> RawNode<S> {
     /// Proposes a configuration change.
     ///
     /// If the leader refuses the change, it appends an empty entry instead; see
-    /// [`Config::validate_conf_changes`].
+    /// [`Config::validate_conf_changes`]. [`Proposed`] says how to tell whether the change was
+    /// made.
+    ///
+    /// Keep a removed voter running until a majority of the remaining voters have applied its
+    /// removal, and have [made its commit index durable](RawNode::apply_conf_change). With a joint
+    /// configuration, that is the change that leaves it. Otherwise, they may still need its vote,
+    /// and can never elect a leader.
     ///
     /// # Errors
     /// Returns [`Error::ProposalDropped`] with the reason and the change.
@@ -224,9 +263,18 @@ impl<S: Storage> RawNode<S> {
     /// Applies a committed configuration change, and returns the new configuration.
     ///
     /// Call this for every configuration change in [`ApplyWork::entries`], before you acknowledge
-    /// the entries. There is one exception. If the leader has meanwhile sent a snapshot that covers
-    /// an entry, and you have persisted that snapshot, do not pass the entry to this method or to
-    /// the state machine.
+    /// the entries. There is one exception: once you have called [`appended`](RawNode::appended)
+    /// for a snapshot, do not pass this method a change that the snapshot covers.
+    ///
+    /// Keep the latest configuration for your next snapshot. It comes from this method, from a
+    /// snapshot that you restore, or, right after a start, from [`status`](RawNode::status).
+    ///
+    /// A commit index that covers the change must be durable before you tell anybody that this node
+    /// has applied it, **even without [`must_sync`](AppendWork::must_sync)**. Otherwise, a power
+    /// failure brings back the old configuration, and the node may wait forever for the vote of a
+    /// machine that is gone. Either sync every write that has a hard state, or sync the latest hard
+    /// state before you apply a change. With asynchronous writes, wait for the writes of the same
+    /// `Ready` and all earlier ones.
     ///
     /// # Errors
     /// Returns [`Error::ConfChange`] if the change is invalid. The configuration then stays the
@@ -237,9 +285,14 @@ impl<S: Storage> RawNode<S> {
 
     /// Requests a read index for a linearizable read (dissertation, section 6.4).
     ///
-    /// The response is a [`ReadState`](crate::ReadState) with the same `context` in a later
-    /// [`Ready`]. There is no response if the leader changes or a message is lost, so try again
-    /// after a timeout.
+    /// 1. Call this *after* the read has arrived, with a `context` that no earlier read has used.
+    /// 2. Wait for a [`ReadState`](crate::ReadState) with that `context` in a later [`Ready`].
+    ///    There is no response if the leader changes or a message is lost, so try again after a
+    ///    timeout.
+    /// 3. Answer once the state machine has applied the response's index. Ask the state machine
+    ///    itself, because [`Status::applied`] can run ahead of it.
+    ///
+    /// Each start of the node also needs a new [seed](Config::seed).
     ///
     /// # Errors
     /// Returns [`Error::RequestDropped`] with the reason.
@@ -295,6 +348,9 @@ impl<S: Storage> RawNode<S> {
     /// Call this for every [`InstallSnapshot`](crate::MessageBody::InstallSnapshot) message, even
     /// if it was lost. The leader sends no entries to `peer` until this report or an
     /// acknowledgement from `peer` arrives. There is no timeout.
+    ///
+    /// If you cannot tell what became of the message, report a failure after a timeout of your own.
+    /// A wrong report costs only another transfer.
     pub fn report_snapshot(&mut self, peer: NodeId, outcome: SnapshotOutcome) {
         self.idle = false;
         self.raft
@@ -417,7 +473,8 @@ impl<S: Storage> RawNode<S> {
     // ANCHOR_END: advance
 
     /// Acknowledges a durable write, for asynchronous callers. Acknowledge all writes in the order
-    /// in which they were handed out.
+    /// in which they were handed out. An acknowledgement also covers all earlier writes, so after a
+    /// failed write, acknowledge nothing more. [`StorageWrites::Asynchronous`] has all conditions.
     ///
     /// # Errors
     /// Returns [`Error::ForeignAcknowledgement`] if the write belongs to another node.
@@ -426,7 +483,7 @@ impl<S: Storage> RawNode<S> {
     }
 
     /// Acknowledges applied entries, for asynchronous callers. Acknowledge all entries in the order
-    /// in which they were handed out.
+    /// in which they were handed out, after their configuration changes have taken effect.
     ///
     /// # Errors
     /// Returns [`Error::ForeignAcknowledgement`] if the entries belong to another node.

@@ -12,10 +12,15 @@ use crate::{Index, NodeId, Term};
 /// A synchronous caller performs these steps in order, and then calls
 /// [`RawNode::advance`](crate::RawNode::advance):
 ///
-/// 1. Persist [`append`](Ready::append): the snapshot, the entries and the hard state.
-/// 2. Send the messages from [`take_messages`](Ready::take_messages).
+/// 1. Persist [`append`](Ready::append), so that the [`Storage`](crate::Storage) returns the new
+///    data. [`AppendWork`] says in which order, and when to sync.
+/// 2. Send the messages from [`take_messages`](Ready::take_messages). If you cannot send one, drop
+///    it and call [`report_unreachable`](crate::RawNode::report_unreachable). A snapshot always
+///    needs [`report_snapshot`](crate::RawNode::report_snapshot).
 /// 3. If `append` contains a snapshot, restore the state machine from it.
 /// 4. Apply the entries in [`apply`](Ready::apply).
+///
+/// Step 2 may also come last.
 ///
 /// An asynchronous caller sends [`messages`](Ready::messages) immediately, passes `append` and
 /// `apply` to separate threads, and requests the next `Ready` in the meantime; see
@@ -26,7 +31,7 @@ use crate::{Index, NodeId, Term};
 pub struct Ready {
     /// The leader and the role, if either has changed. Informational only.
     pub soft_state: Option<SoftState>,
-    /// Reads that can be served as soon as their index is applied.
+    /// Reads that can be served as soon as the state machine has applied their index.
     pub read_states: Vec<ReadState>,
     /// Messages that do not depend on the write.
     ///
@@ -76,27 +81,58 @@ fn move_all(messages: &mut Vec<Message>, outbox: &mut Vec<Message>) {
 
 /// Data to persist, and the messages that depend on it.
 ///
-/// Write the snapshot first, because it replaces the log. Then write the entries, and then the hard
-/// state. If [`must_sync`](AppendWork::must_sync) is set, all of this data must be durable before
-/// any of the [`messages`](AppendWork::messages) is sent.
+/// If [`must_sync`](AppendWork::must_sync) is set, all of this data must be durable before you send
+/// any of the [`messages`](AppendWork::messages) or acknowledge the write.
 ///
-/// A crash may lose a part of the write. But the hard state must never be stored without the
-/// snapshot and the entries, because its commit index refers to them.
+/// # The order of the writes
+/// The simple way is one atomic write, such as a transaction, a replaced file, or a record with a
+/// checksum. If you use separate writes, **make each of these durable before you begin the next**.
+/// One `fsync` at the end keeps no order, and a commit index that survives without its entries
+/// makes the node apply the old entries in their place.
+///
+/// 1. The snapshot, and then the removal of the old log.
+/// 2. The removal of the entries that are being replaced; see [`entries`](AppendWork::entries).
+/// 3. The new entries. A crash may cut them short, but [recovery](crate::RawNode::new) must leave
+///    no gap.
+/// 4. The hard state, in one atomic piece.
+///
+/// Steps 3 and 4 must be one atomic write if
+/// [`validate_conf_changes`](crate::Config::validate_conf_changes) is off.
+///
+/// No write may endanger what is already durable, not even a write that you do not sync. So never
+/// overwrite the only copy of the hard state or the snapshot, and sync a new file before you rename
+/// it over an old one.
+///
+/// # Failed writes
+/// If a write or a sync fails, stop the node. Do not retry it, send its messages, or acknowledge it
+/// or any later write. The node may start again once all its threads have ended, but only from what
+/// is on the disk, and after [recovery](crate::RawNode::new).
 #[derive(Debug)]
 #[must_use = "persist the data, and then acknowledge it"]
 pub struct AppendWork {
-    /// A snapshot that replaces the whole log and the state of the state machine. Restore the state
-    /// machine before you apply any entry that follows the snapshot.
+    /// A snapshot that replaces the whole log and the state of the state machine.
+    ///
+    /// Check that the state machine can decode it, and stop the node if it cannot. Make it durable
+    /// before you remove the old log, and before you write the entries that follow it. Then restore
+    /// the state machine from it, before you apply any later entry.
     ///
     /// Boxed because it is rare and much larger than the rest of a `Ready`.
     pub snapshot: Option<Box<Snapshot>>,
-    /// Entries to append. Any stored entries at or after the first new index must be removed.
+    /// Entries to append.
+    ///
+    /// If the log already has an entry at the first new index, remove that entry and *all* later
+    /// ones. Do so atomically with the write of the new entries, or make the removal durable first:
+    /// an old entry must never survive behind newer ones. A crash during the removal must leave no
+    /// gap. In an append-only file, it is enough that recovery lets each record replace everything
+    /// from its index on.
     pub entries: Entries,
     /// The hard state, if it has changed.
     pub hard_state: Option<HardState>,
-    /// Whether the write must be synced to disk before the steps that depend on it. If `false`, the
-    /// write contains at most a new commit index, which must still be written, but does not have to
-    /// survive a crash.
+    /// Whether the write must be synced to disk before the steps that depend on it.
+    ///
+    /// If `false`, the write contains at most a new commit index, which must still be written. It
+    /// does not have to survive a crash, **unless it covers a configuration change**; see
+    /// [`RawNode::apply_conf_change`](crate::RawNode::apply_conf_change).
     pub must_sync: bool,
     pub(crate) responses: Vec<Message>,
     pub(crate) node: NodeId,
@@ -137,7 +173,8 @@ impl AppendWork {
         self.term
     }
 
-    /// Returns the messages to other nodes that can be sent when the write is durable.
+    /// Returns the messages to other nodes that can be sent when this write and all earlier ones
+    /// are durable.
     pub fn messages(&self) -> impl Iterator<Item = &Message> {
         self.responses
             .iter()
@@ -233,6 +270,14 @@ impl AppendAck {
 }
 
 /// Committed entries to apply.
+///
+/// Apply every entry once, in order. The new state and the result may depend only on the old state
+/// and the entry, and never on a clock, a random number, local settings or the program's version. A
+/// command that is invalid gets an error as its result, the same on every node. But if the state
+/// machine fails for a local reason, such as a full disk, stop the node.
+///
+/// Record the index of each entry that you apply, including empty entries. Pass configuration
+/// changes to [`RawNode::apply_conf_change`](crate::RawNode::apply_conf_change).
 #[derive(Debug)]
 #[must_use = "apply the entries, and then acknowledge them"]
 pub struct ApplyWork {

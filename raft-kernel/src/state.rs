@@ -6,8 +6,10 @@ use crate::{Index, NodeId, Term};
 
 /// The persistent state of a node apart from its log (paper, figure 2).
 ///
-/// The protocol relies on `term` and `vote`, so they must survive a crash. `commit` is an
-/// optimization: a restarted node can apply its committed entries without waiting for a leader.
+/// The protocol relies on `term` and `vote`, so they must survive a crash. `commit` lets a
+/// restarted node apply its committed entries without waiting for a leader. It must survive only if
+/// it [covers a configuration change](crate::RawNode::apply_conf_change), but it must never be
+/// stored [ahead of the entries](crate::AppendWork).
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 pub struct HardState {
@@ -104,6 +106,14 @@ impl ConfState {
 
 /// The state of a state machine at one index of the log. It replaces all entries up to this index
 /// (paper, section 7).
+///
+/// # Taking a snapshot
+/// It holds the whole state, including any sessions and addresses, exactly as of the last entry
+/// that you have applied. It has that entry's index and term, and the configuration as of that
+/// entry. Never let it replace a newer snapshot, which may have arrived while you were taking it.
+///
+/// Make it durable before you discard any entry, and discard the oldest entries first. Keep enough
+/// of them for a follower to catch up after it has received a snapshot.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 pub struct Snapshot {

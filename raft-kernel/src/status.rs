@@ -19,7 +19,11 @@ pub struct Status {
     pub hard_state: HardState,
     /// The role of the node, and the current leader if known.
     pub soft_state: SoftState,
-    /// The last index that the state machine is known to have applied.
+    /// The last index that the caller has acknowledged as applied, or that a stored snapshot
+    /// covers.
+    ///
+    /// With asynchronous writes, such a snapshot may not have reached the state machine yet. So do
+    /// not use this to decide when a read can be answered.
     pub applied: Index,
     /// The current configuration.
     pub config: Configuration,

@@ -28,6 +28,9 @@ use crate::{Index, Term};
 ///
 /// The engine calls these methods often, so they should answer from memory. Another thread may
 /// write between two calls, and may compact entries that have been applied.
+///
+/// [`AppendWork`](crate::AppendWork) says how to write to a disk safely, and
+/// [`RawNode::new`](crate::RawNode::new) how to recover after a crash.
 pub trait Storage {
     /// The error of the underlying medium, such as a disk. Such an error stops the node. A storage
     /// that cannot fail uses [`Infallible`](std::convert::Infallible).
