@@ -19,7 +19,8 @@ pub enum Event {
         /// The new term.
         term: Term,
     },
-    /// The node did not start an election.
+    /// The node did not start an election. If its election timeout had expired, the node has also
+    /// forgotten its leader, so that it can vote for another candidate.
     CampaignRefused(CampaignRefusal),
     /// The node responded to a request for its vote.
     Voted {
@@ -133,6 +134,31 @@ pub enum Event {
         /// The leader.
         leader: NodeId,
     },
+    /// The node started with a stored commit index beyond the end of its log. It continues with the
+    /// last index of the log as its commit index. The sink receives this event before
+    /// [`with_events`](crate::RawNode::with_events) returns.
+    ///
+    /// What the event means depends on the storage:
+    ///
+    /// - If the storage orders its writes, so that a hard state never becomes durable before the
+    ///   snapshot and the entries that it refers to, the event proves that the log has lost
+    ///   committed entries. The node's vote could then elect a leader that lacks them. Drop the
+    ///   node before you give it any input, and replace it, as after
+    ///   [`Error::LostEntries`](crate::Error::LostEntries). Act on the first report, because the
+    ///   next hard state overwrites the evidence.
+    /// - Otherwise, the event proves no loss, because a crash may have interrupted a write that the
+    ///   node never acknowledged. But such a storage is unsafe if it returns that commit index: the
+    ///   index can also cover old entries that the write was about to replace, which the node would
+    ///   then apply.
+    ///
+    /// A start without this event does not prove that the log is complete. The stored commit index
+    /// may lag behind the entries that the node has acknowledged, or may have been lost with them.
+    CommitBeyondLog {
+        /// The stored commit index.
+        committed: Index,
+        /// The last index of the log.
+        last_index: Index,
+    },
 }
 
 /// The reason why a node did not start an election.
@@ -245,6 +271,13 @@ impl fmt::Display for Event {
                 )
             }
             Event::ForgotLeader { leader } => write!(f, "forgot its leader, node {leader}"),
+            Event::CommitBeyondLog {
+                committed,
+                last_index,
+            } => write!(
+                f,
+                "the stored commit index is {committed}, but the log ends at index {last_index}"
+            ),
         }
     }
 }

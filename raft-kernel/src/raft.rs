@@ -157,11 +157,18 @@ impl<S: Storage> Raft<S> {
             survived => survived,
         };
         self.check_start(applied, initial.conf_index)?;
-        // The stored commit index is only a hint, because the node does not wait for it to become
-        // durable. The log may end before that index, or the state machine may have applied entries
-        // beyond it (trap 10).
-        self.log
-            .commit_to(initial.hard_state.commit.min(last_index))?;
+        let committed = initial.hard_state.commit;
+        if committed > last_index {
+            // This proves that entries were lost only if the storage orders its writes. The engine
+            // cannot know that, so the caller decides whether the node may run.
+            self.events.emit(|| Event::CommitBeyondLog {
+                committed,
+                last_index,
+            });
+        }
+        // The node does not wait for the commit index to become durable, so the state machine may
+        // have applied entries beyond the stored one (trap 10).
+        self.log.commit_to(committed.min(last_index))?;
         self.log.commit_to(applied)?;
         self.log.applied_to(applied, 0)?;
         self.replay_conf_changes(initial.conf_index, applied)?;
@@ -283,7 +290,14 @@ impl<S: Storage> Raft<S> {
             self.tick_as_leader()
         } else if self.promotable() && self.election_elapsed >= self.election_timeout.drawn() {
             self.election_elapsed = 0;
-            self.start_election(Campaign::Election)
+            self.start_election(Campaign::Election)?;
+            if self.role == Role::Follower {
+                // The node may not campaign, but it must give up on its leader all the same.
+                // Otherwise, the restarted timer would make it ignore other candidates again. A
+                // whole election timeout has passed, so no lease depends on this node any more.
+                self.leader = None;
+            }
+            Ok(())
         } else {
             Ok(())
         }

@@ -61,9 +61,14 @@ impl Chaos {
         self.tally.changes = observer.changes() as u64;
         for server in self.network.servers.values_mut() {
             self.tally.starts += u64::from(server.starts);
-            let restored = |event: &&Event| matches!(event, Event::RestoredSnapshot { .. });
-            self.tally.snapshots_received +=
-                server.take_events().iter().filter(restored).count() as u64;
+            for event in server.take_events() {
+                match event {
+                    Event::RestoredSnapshot { .. } => self.tally.snapshots_received += 1,
+                    // These disks order their writes and lose no entries, so this is a false alarm.
+                    Event::CommitBeyondLog { .. } => panic!("n{}: {event}", server.id()),
+                    _ => {}
+                }
+            }
         }
     }
 

@@ -6,6 +6,9 @@
 //! all faults stop, and the cluster must elect a leader and bring every node up to date within a
 //! bounded time.
 //!
+//! A node that clings to a dead leader may stop doing so when the faults end, so the recovery would
+//! not reveal it. `Server::step` therefore checks every candidate that a node ignores.
+//!
 //! `CHAOS_SEEDS=a..b cargo test -p raft-kernel safety_under_chaos` runs other seeds.
 
 use crate::chaos::{Chaos, Tally};

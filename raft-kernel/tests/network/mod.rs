@@ -225,7 +225,7 @@ impl Network {
     // Inputs.
 
     pub(crate) fn tick(&mut self, id: NodeId) {
-        self.node(id).tick().expect("a tick");
+        self.server(id).tick();
         self.observe(id);
     }
 
@@ -280,9 +280,7 @@ impl Network {
             return;
         };
         let arrived = server.node.is_some();
-        if let Some(node) = &mut server.node
-            && let Err(error) = node.step(message)
-        {
+        if arrived && let Err(error) = server.step(message) {
             assert!(!error.is_fatal(), "n{to} stopped: {error}");
             self.refused.push(error);
         }

@@ -5,7 +5,8 @@ use std::sync::{Arc, Mutex};
 
 use raft_kernel::{
     AppendAck, AppendWork, ApplyWork, ConfState, Config, Error, Event, HardState, Index,
-    MemoryStorage, Message, NodeId, RawNode, ReadState, Ready, Snapshot, Storage, StorageWrites,
+    MemoryStorage, Message, MessageBody, NodeId, RawNode, ReadState, Ready, Role, Snapshot,
+    Storage, StorageWrites,
 };
 
 use super::machine::Machine;
@@ -38,6 +39,8 @@ pub(crate) struct Server {
     pub(crate) holds_appends: bool,
     /// Whether `Network::work` leaves committed entries unapplied.
     pub(crate) holds_applies: bool,
+    /// Ticks since the node last heard from a leader or granted a vote.
+    ticks_without_leader: u32,
     events: Arc<Mutex<Vec<Event>>>,
 }
 
@@ -66,6 +69,7 @@ impl Server {
             reads: Vec::new(),
             holds_appends: false,
             holds_applies: false,
+            ticks_without_leader: 0,
             events: Arc::default(),
         };
         server.start(MachineFate::Lost);
@@ -126,6 +130,48 @@ impl Server {
     /// Returns the node's events since the last call.
     pub(crate) fn take_events(&mut self) -> Vec<Event> {
         std::mem::take(&mut self.events.lock().expect("no sink panics"))
+    }
+
+    pub(crate) fn tick(&mut self) {
+        self.ticks_without_leader += 1;
+        self.node().tick().expect("a tick");
+    }
+
+    /// Passes a message to the running node. Checks that the node ignores a candidate only if it is
+    /// the leader or has recently heard from one: otherwise, a dead leader could block the election
+    /// of its successor.
+    pub(crate) fn step(&mut self, message: Message) -> Result<(), Error> {
+        let is_from_leader = matches!(
+            message.body,
+            MessageBody::AppendEntries { .. }
+                | MessageBody::Heartbeat { .. }
+                | MessageBody::InstallSnapshot { .. }
+        );
+        if is_from_leader && message.term >= self.node().term() {
+            self.ticks_without_leader = 0;
+        }
+        let is_leader = self.node().role() == Role::Leader;
+        let earlier = self.events.lock().expect("no sink panics").len();
+        let result = self.node().step(message);
+        let events = self.events.lock().expect("no sink panics")[earlier..].to_vec();
+        for event in events {
+            match event {
+                // A duplicated vote request restarts the timer, as a duplicated heartbeat does.
+                Event::Voted {
+                    pre_vote: false,
+                    granted: true,
+                    ..
+                } => self.ticks_without_leader = 0,
+                Event::IgnoredCandidate { candidate } => assert!(
+                    is_leader || self.ticks_without_leader < self.config.election_ticks,
+                    "n{} ignores n{candidate}, although it has not heard from a leader for {} ticks",
+                    self.id(),
+                    self.ticks_without_leader
+                ),
+                _ => {}
+            }
+        }
+        result
     }
 
     /// Processes a `Ready`, if there is one, and returns the messages to send.
