@@ -27,11 +27,6 @@ impl Machine {
     }
 
     pub(crate) fn apply(&mut self, entry: &Entry) {
-        assert_eq!(
-            entry.index,
-            self.applied + 1,
-            "entries are applied one after the other"
-        );
         self.applied = entry.index;
         if let Some(command) = entry.command() {
             let text = std::str::from_utf8(command).expect("the tests propose text");

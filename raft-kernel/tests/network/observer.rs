@@ -24,6 +24,8 @@ pub(crate) struct Observer {
     /// The index of the last entry that the cluster's founding members wrote. These members
     /// use the configuration from those entries even before they have applied them.
     pub(crate) founded_up_to: Index,
+    /// Turns all checks off, for a test that breaks a guarantee on purpose and looks at the harm.
+    pub(crate) is_off: bool,
 }
 
 pub(crate) struct Committed {
@@ -46,6 +48,9 @@ struct Seen {
 impl Observer {
     /// Checks a node after an input.
     pub(crate) fn saw(&mut self, server: &Server) {
+        if self.is_off {
+            return;
+        }
         let Some(node) = &server.node else { return };
         let id = server.id();
         if node.role() == Role::Leader {
@@ -70,6 +75,9 @@ impl Observer {
     }
 
     pub(crate) fn saw_ready(&mut self, server: &Server, ready: &Ready) {
+        if self.is_off {
+            return;
+        }
         self.check_committed(server, ready);
         self.check_progress(server, ready);
         self.check_written(server, ready);
@@ -210,6 +218,9 @@ impl Observer {
     }
 
     pub(crate) fn saw_applied(&mut self, id: NodeId, entry: &Entry) {
+        if self.is_off {
+            return;
+        }
         let committed = self.committed.get(&entry.index);
         assert_eq!(
             committed.map(|committed| &committed.entry),
@@ -220,6 +231,9 @@ impl Observer {
 
     /// Checks that all nodes that have applied the same entry have the same configuration.
     pub(crate) fn saw_configuration(&mut self, server: &Server) {
+        if self.is_off {
+            return;
+        }
         let (id, machine) = (server.id(), &server.machine);
         if machine.applied < self.founded_up_to {
             return;
@@ -254,6 +268,9 @@ impl Observer {
     }
 
     pub(crate) fn saw_sent(&mut self, server: &Server, message: &Message) {
+        if self.is_off {
+            return;
+        }
         let (id, term) = (server.id(), message.term);
         match message.body {
             MessageBody::RequestVoteResponse(VoteOutcome::Granted) => {

@@ -22,6 +22,8 @@ pub(crate) struct Server {
     /// The hard state at the last synced write. A later write that only changed the commit index
     /// can be lost.
     synced: HardState,
+    /// How many times the storage has been synced.
+    pub(crate) syncs: u32,
     /// `None` while the server is down.
     pub(crate) node: Option<RawNode<MemoryStorage>>,
     pub(crate) machine: Machine,
@@ -58,6 +60,7 @@ impl Server {
         let mut server = Server {
             config,
             synced: storage.hard_state(),
+            syncs: 0,
             storage,
             node: None,
             machine: Machine::default(),
@@ -221,9 +224,14 @@ impl Server {
             self.storage.set_hard_state(hard_state);
         }
         if work.must_sync {
-            // A sync also persists all earlier writes.
-            self.synced = self.storage.hard_state();
+            self.sync();
         }
+    }
+
+    /// Makes all writes so far durable.
+    pub(crate) fn sync(&mut self) {
+        self.synced = self.storage.hard_state();
+        self.syncs += 1;
     }
 
     fn apply(&mut self, work: &ApplyWork, observer: &mut Observer) {
@@ -232,6 +240,12 @@ impl Server {
                 // A snapshot that was written in the meantime includes the entry.
                 continue;
             }
+            assert!(
+                observer.is_off || entry.index == self.machine.applied + 1,
+                "entries are applied one after the other, but {} follows {}",
+                entry.index,
+                self.machine.applied
+            );
             self.machine.apply(entry);
             let id = self.id();
             let Some(change) = entry.conf_change() else {
