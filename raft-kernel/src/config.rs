@@ -104,8 +104,9 @@ pub struct Config {
     pub max_pending_reads: usize,
     /// Whether a follower forwards proposals to its leader. Otherwise, it drops them.
     ///
-    /// Turn this off unless the transport never repeats a message, not even after a reconnect. A
-    /// duplicate of a [forwarded proposal](crate::MessageBody::Propose) can commit twice.
+    /// A duplicate of a [forwarded proposal](crate::MessageBody::Propose) can commit twice. So turn
+    /// this off, unless the transport never repeats a message, not even after a reconnect, or you
+    /// skip repeated commands and configuration changes when you apply them.
     pub forward_proposals: bool,
     /// Whether a leader refuses configuration changes that come too early: before the previous
     /// change has been applied, or before a joint configuration has been left. If this is `true`,
@@ -143,13 +144,14 @@ pub enum StorageWrites {
     /// `is_empty`. Even one without data must wait its turn, because its messages may depend on an
     /// earlier write. Send its `messages` and call `appended` only when it and all earlier writes
     /// are stored, and make those calls in order. Several writes may share an `fsync` if a crash
-    /// can keep only their beginning, in the order that `AppendWork` gives. Your own snapshots and
-    /// compactions must not run in the middle of a write.
+    /// can keep only their beginning, in the order that `AppendWork` gives. Let the same thread
+    /// store your own snapshots and compact the log, between two writes.
     ///
     /// **Applying.** Put every [`ApplyWork`](crate::ApplyWork) into a second queue, and call
     /// `applied` for each in order, after its configuration changes have taken effect. Once a
-    /// received snapshot is durable, put it into the same queue, behind the older entries, *before*
-    /// you call `appended` for it. From that call on, do not pass a change that the snapshot covers
+    /// received snapshot is durable, put it into the same queue, behind the older entries. When you
+    /// call `appended` for it, the engine starts to hand out the newer entries, so queue it *before
+    /// you take the next `Ready`*. From that call on, do not pass a change that the snapshot covers
     /// to `apply_conf_change`, even if it was already waiting in the queue.
     ///
     /// **Threads.** If a queue is full, keep the job and take no more messages or proposals, but go
@@ -157,11 +159,11 @@ pub enum StorageWrites {
     /// stop the node. The engine has a [timeout for writes](Config::write_timeout), but none for
     /// applying, which leaves two limits:
     ///
-    /// - A leader whose apply thread hangs never steps down. It drops all proposals once
+    /// - A leader whose apply thread hangs never steps down. It drops new commands once
     ///   [`max_uncommitted_bytes`](Config::max_uncommitted_bytes) are waiting.
-    /// - A voter with an unapplied configuration change does not campaign. If the other survivors'
-    ///   logs are behind its own, it does not vote for them either, so there may be no leader until
-    ///   it has applied the change.
+    /// - A voter with an unapplied configuration change does not campaign. Nor does it vote for a
+    ///   node whose log is behind its own. If the other survivors are behind it and need its vote,
+    ///   there is no leader until it has applied the change.
     Asynchronous,
 }
 

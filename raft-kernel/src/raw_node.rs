@@ -89,11 +89,13 @@ impl<S: Storage> RawNode<S> {
     ///
     /// - If you append to a file, give each record a checksum. Keep the records before the first
     ///   one that is torn or missing, and erase everything after them before you append again. That
-    ///   is safe only for a write that was never completed. If older data is damaged, [replace the
-    ///   node](Config::id).
-    /// - Keep the log only if it starts right after the stored snapshot, or contains the snapshot's
-    ///   last entry with the same term. Any other log was about to be replaced, so discard it. The
-    ///   result must fulfil the invariants of [`Storage`].
+    ///   is safe only for what you wrote after the last completed sync. If anything older is
+    ///   damaged, [replace the node](Config::id). If you sync each record before you write the
+    ///   next, a valid record after a damaged one reveals such a loss.
+    /// - Keep the log if it starts right after the stored snapshot, or contains the snapshot's last
+    ///   entry with the same term. If it starts later, entries are lost: replace the node. Any
+    ///   other log was about to be replaced, so discard it. The result must fulfil the invariants
+    ///   of [`Storage`].
     /// - **Make what you recover durable.** After a process is killed, its unsynced writes are
     ///   still in the operating system's cache, and the node would acknowledge them without asking
     ///   for a sync. Write what you have read to new files, and rename them into place. Make each

@@ -90,7 +90,7 @@ fn move_all(messages: &mut Vec<Message>, outbox: &mut Vec<Message>) {
 /// One `fsync` at the end keeps no order, and a commit index that survives without its entries
 /// makes the node apply the old entries in their place.
 ///
-/// 1. The snapshot, and then the removal of the old log.
+/// 1. The snapshot, and then the removal of the old log, all at once or newest entry first.
 /// 2. The removal of the entries that are being replaced; see [`entries`](AppendWork::entries).
 /// 3. The new entries. A crash may cut them short, but [recovery](crate::RawNode::new) must leave
 ///    no gap.
@@ -273,8 +273,9 @@ impl AppendAck {
 ///
 /// Apply every entry once, in order. The new state and the result may depend only on the old state
 /// and the entry, and never on a clock, a random number, local settings or the program's version. A
-/// command that is invalid gets an error as its result, the same on every node. But if the state
-/// machine fails for a local reason, such as a full disk, stop the node.
+/// command that is invalid gets an error as its result, the same on every node. But stop the node
+/// if the state machine fails for a local reason, such as a full disk, or if this version cannot
+/// decode a command that a newer one could.
 ///
 /// Record the index of each entry that you apply, including empty entries. Pass configuration
 /// changes to [`RawNode::apply_conf_change`](crate::RawNode::apply_conf_change).

@@ -124,7 +124,7 @@ fn a_rejection_of_acknowledged_entries_is_ignored() {
 
 /// trap 8: the guard is the error from `RaftLog::commit_to`, which is not fatal. The node reports
 /// the lost entries each time the leader tells it to commit them. Its caller must stop it at the
-/// first report; `caller_duties.rs` shows why.
+/// first report; `caller_duties` shows why.
 #[test]
 fn a_node_that_lost_committed_entries_reports_it_and_can_be_replaced() {
     let mut network = Network::of(3);
