@@ -1,4 +1,4 @@
-//! `--api` adds the engine's documentation, and links the pages to it.
+//! `--api` adds the documentation of the engine and of `raft-node`, and links the pages to it.
 
 use crate::fixture::Book;
 
@@ -7,7 +7,7 @@ const TICK: &str = "struct.RawNode.html#method.tick";
 const LINK: &str =
     "<a href=\"api/raft_kernel/struct.RawNode.html#method.tick\"><code>tick</code></a>";
 
-/// Creates a book with an engine, and with one entry for `page.md`.
+/// Creates a book with both crates, and with one entry for `page.md`.
 fn book(page: &str, quote: &str, address: &str) -> Book {
     let book = Book::with_page(page);
     book.write(
@@ -17,6 +17,15 @@ fn book(page: &str, quote: &str, address: &str) -> Book {
     book.write(
         "chapters/engine/src/lib.rs",
         "pub struct RawNode;\nimpl RawNode { pub fn tick() {} }\n",
+    );
+    book.write(
+        "chapters/node/Cargo.toml",
+        "[package]\nname = 'raft-node'\nedition = '2024'\n[features]\ntls = []\n\
+         [dependencies]\nraft-kernel.path = '../engine'\n",
+    );
+    book.write(
+        "chapters/node/src/lib.rs",
+        "#[cfg(feature = \"tls\")]\npub mod tls {}\npub fn run(_: raft_kernel::RawNode) {}\n",
     );
     book.write(LINKS, &format!("['page.md']\n'{quote}' = '{address}'\n"));
     book
@@ -46,6 +55,21 @@ fn the_words_around_a_name_select_its_mention() {
     book.run(&["build", "--api"]).assert_success();
     let html = book.read("target/book/page.html");
     assert!(html.contains(&format!("its {LINK} again")), "{html}");
+}
+
+#[test]
+fn the_site_documents_raft_node_with_tls_and_links_it_to_the_engine() {
+    let book = book("# Page\n\n`tick`\n", "`tick`", TICK);
+    book.run(&["build", "--api"]).assert_success();
+    for (file, link) in [
+        ("index.html", "raft_kernel/index.html"),
+        ("index.html", "raft_node/index.html"),
+        ("raft_node/index.html", "tls/index.html"),
+        ("raft_node/fn.run.html", "raft_kernel/struct.RawNode.html"),
+    ] {
+        let html = book.read(&format!("target/book/api/{file}"));
+        assert!(html.contains(link), "{file} lacks {link}");
+    }
 }
 
 #[test]
