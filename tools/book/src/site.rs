@@ -1,6 +1,7 @@
 //! Builds the site: uses mdBook as a library, and runs our preprocessor first.
 
 use std::cell::RefCell;
+use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
@@ -23,6 +24,9 @@ use crate::search;
 use crate::summary;
 use crate::warnings;
 use crate::workspace::{BOOK_TOML, Workspace};
+
+/// The old addresses of sections, and their new ones. A book without this file has none.
+const REDIRECTS: &str = "book/data/redirects.toml";
 
 /// Where the site will be served.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -67,6 +71,12 @@ pub(crate) fn load_config(root: &Path, audience: Audience<'_>) -> Result<Config>
     config
         .update_from_env()
         .context("cannot apply the MDBOOK_ environment variables")?;
+    if root.join(REDIRECTS).exists() {
+        let failed = || format!("cannot read {REDIRECTS}");
+        let text = fs::read_to_string(root.join(REDIRECTS)).with_context(failed)?;
+        let redirects: BTreeMap<String, String> = toml::from_str(&text).with_context(failed)?;
+        config.set("output.html.redirect", redirects)?;
+    }
     // Otherwise, mdBook would create an empty page for a `SUMMARY.md` entry without a file.
     config.build.create_missing = false;
     // mdBook's preprocessors still run, but after ours: see `run_mdbook`.
