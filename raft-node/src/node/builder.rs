@@ -27,7 +27,7 @@ use crate::work::{Limits, Open, SaveRules};
 ///   diverging states, failing snapshots, and addresses that cannot work.
 /// - **After the first start,** give the list to `join` *instead of* `bootstrap_with`. A node with
 ///   `bootstrap_with` and an empty directory may found a new cluster, even if it also has `join`.
-/// - **A lost directory.** With `join`, the node waits for a majority of the other members, and
+/// - **A lost directory.** With `join`, the node waits until the other members have a majority, and
 ///   then replaces its former self. If no majority is left, see [`backup`](crate::backup).
 /// - **A copy of a directory,** such as a snapshot of its volume, is no backup. A node that goes
 ///   back to it forgets its later votes and entries, so the cluster can lose acknowledged writes.

@@ -117,7 +117,7 @@ async fn follow_the_steps(site: &Site, create: impl FnOnce()) {
 async fn a_node_that_has_lost_its_directory_replaces_its_old_membership() {
     let site = stopped_cluster().await;
     lose(&site, &["a"]);
-    says("waits for a majority of the others, and replaces its old membership");
+    says("waits until the others have a majority, and replaces its old membership");
     all_have_the_data(&start_all(&site, false).await).await;
 }
 
@@ -213,7 +213,7 @@ async fn the_old_id_of_a_wiped_learner_blocks_an_upgrade_until_it_is_removed_as_
     let mut members = voter.status().await.unwrap().members;
     members.retain(|_, address| address == successor.address());
     assert_eq!(
-        Vec::from_iter(members.into_keys()),
+        members.into_keys().collect::<Vec<_>>(),
         [learner.id(), successor.id()]
     );
     voter.remove(learner.id()).await.unwrap();
