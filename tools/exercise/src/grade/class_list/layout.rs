@@ -51,11 +51,12 @@ pub(super) fn position(header: &[String], name: &str) -> Option<usize> {
 
 /// `Student,ID,…,Section,Raft (4711),…` in every language, above a row `Points Possible`.
 fn canvas(header: &[String], rows: &[Row]) -> Option<Columns> {
-    let (id, section) = (position(header, "ID")?, position(header, "Section")?);
+    let id = position(header, "ID")?;
+    position(header, "Section")?;
     let points = rows
         .iter()
         .find(|it| it.cell(id).is_empty() && position(&it.cells, "Points Possible").is_some());
-    let assignments = (section + 1..header.len()).filter_map(|column| {
+    let assignments = (0..header.len()).filter_map(|column| {
         let (name, id) = header[column].strip_suffix(')')?.rsplit_once(" (")?;
         let maximum = points.map_or("", |it| it.cell(column));
         // The maximum of a total is "(read only)".
@@ -67,6 +68,20 @@ fn canvas(header: &[String], rows: &[Row]) -> Option<Columns> {
         })
     });
     Some((Platform::Canvas, id, assignments.collect()))
+}
+
+/// Refuses a Canvas file in which an assignment comes before a column that identifies the student.
+/// The upload keeps all columns up to those, so it would overwrite that assignment's marks.
+pub(super) fn check_order(layout: &Layout, header: &[String]) -> Result<(), String> {
+    let personal = layout.id.max(position(header, "Section").unwrap_or(0));
+    match layout.assignments.first() {
+        Some(it) if layout.platform == Platform::Canvas && it.column < personal => Err(format!(
+            "has its columns in another order than Canvas exports them: \"{}\" comes before \
+             \"{}\". Export it again, and do not move any columns",
+            header[it.column], header[personal]
+        )),
+        _ => Ok(()),
+    }
 }
 
 /// `Last Name,First Name,Username,…,Raft [Total Pts: 100 Score] |4711`, perhaps translated.

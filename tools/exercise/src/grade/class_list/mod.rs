@@ -70,6 +70,7 @@ impl ClassList {
                 continue;
             };
             sheet.check_quotes()?;
+            layout::check_order(&layout, &sheet.rows[layout.header].cells)?;
             let assignment = choose(&layout, column)?.clone();
             let Assignment { name, maximum, .. } = &assignment;
             let Some(maximum) = layout::points(maximum).filter(|it| *it > 0.0) else {

@@ -166,6 +166,28 @@ fn a_file_that_cannot_be_filled_in_names_the_cause() {
 }
 
 #[test]
+fn a_canvas_file_with_moved_columns_is_told_from_one_without_an_assignment() {
+    for (header, cause) in [
+        (
+            "Student,ID,Raft (4711),Section",
+            "\"Raft (4711)\" comes before \"Section\"",
+        ),
+        (
+            "Student,Section,Raft (4711),ID",
+            "\"Raft (4711)\" comes before \"ID\"",
+        ),
+        (
+            "Quiz (7),Student,ID,Section,Raft (4711)",
+            "\"Quiz (7)\" comes before \"Section\"",
+        ),
+        ("Student,ID,Section", "Publish it"),
+    ] {
+        let error = parse(format!("{header}\n"), None).unwrap_err();
+        assert!(error.contains(cause), "{error}");
+    }
+}
+
+#[test]
 fn in_a_file_with_any_byte_damaged_no_other_cell_changes() {
     let mut accepted = 0;
     for whole in (0..EXPORTS.len()).map(|it| export(it, "").into_bytes()) {
