@@ -46,10 +46,11 @@ async def try_to_add(client, done, amount):
         ],
         failure=[],
     )
-    if succeeded:
+    # Look before revoking: if a proxy has repeated the transaction, the key has this lease.
+    if succeeded or await client.get(done) is not None:
         return True
     await lease.revoke()
-    return await client.get(done) is not None
+    return False
 # ANCHOR_END: try_to_add
 
 

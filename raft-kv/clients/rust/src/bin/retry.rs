@@ -63,11 +63,12 @@ async fn try_to_add(client: &mut Client, done: &str, amount: i64) -> Result<bool
             TxnOp::put(COUNTER, (counter + amount).to_string(), None),
             TxnOp::put(done, "", Some(expires)),
         ]);
-    if client.txn(txn).await?.succeeded() {
+    // Look before revoking: if a proxy has repeated the transaction, the key has this lease.
+    if client.txn(txn).await?.succeeded() || client.get(done, None).await?.count() == 1 {
         return Ok(true);
     }
     client.lease_revoke(lease).await?;
-    Ok(client.get(done, None).await?.count() == 1)
+    Ok(false)
 }
 
 /// The counter, and the revision of its last change.
