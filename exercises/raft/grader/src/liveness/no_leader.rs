@@ -21,6 +21,11 @@ const LOGS_COMPARED_WRONGLY: &str = "The voter demands too much, such as both a 
 const VOTE_NOT_CLEARED: &str = "Each election needs a new term, and voted_for must be cleared when \
     the term increases. From stage 3, a log that equals the voter's is up to date.";
 
+const LOG_MISSTATED: &str = "last_log_index and last_log_term must describe the last entry of the \
+    log, and are both 0 if it is empty. A voter that compares logs refuses a request that makes the \
+    log look older than its own. If yours does not compare them, check that it forgets its vote when \
+    the term increases.";
+
 const HEARTBEATS: &str = "A leader must send heartbeats well within the election timeout, and each \
     must reset the follower's election timer. A leader itself starts no election.";
 
@@ -161,13 +166,16 @@ impl Simulation<'_> {
         } else {
             "every vote is refused"
         };
+        let refusals = || recent.iter().copied().filter(|it| vote(it) == Some(false));
+        if let Some(clue) = refusals().take(50).find_map(|it| self.blame_request(it)) {
+            return (what.to_owned(), LOG_MISSTATED, clue);
+        }
         let logs_differ = |it: &&Envelope| self.view(it.origin.from).log != self.view(it.to).log;
         let mistake = if self.stage() >= Stage::Safety && recent.iter().any(logs_differ) {
             LOGS_COMPARED_WRONGLY
         } else {
             VOTE_NOT_CLEARED
         };
-        let refusals = || recent.iter().copied().filter(|it| vote(it) == Some(false));
         let clue = refusals().take(50).find_map(|it| self.blame_refusal(it));
         (
             what.to_owned(),
@@ -200,6 +208,35 @@ impl Simulation<'_> {
         Clue::receiver_of(votes.clone().max_by_key(arrival).unwrap_or(one), fault).and(votes)
     }
 
+    /// The request that `refusal` answers.
+    fn request_of(&self, refusal: &Envelope) -> Option<&Envelope> {
+        self.between(refusal.to, refusal.origin.from).find(|it| {
+            it.place < refusal.place
+                && asks_for_vote(it)
+                && it.message.term() == refusal.message.term()
+        })
+    }
+
+    /// Blames the request that `refusal` answers, if it names an entry that cannot exist, or one
+    /// before the end of the candidate's log. Before stage 3, the judge lets such a request pass.
+    fn blame_request(&self, refusal: &Envelope) -> Option<Clue> {
+        let request = self.request_of(refusal)?;
+        let Message::RequestVote(it) = &*request.message else {
+            return None;
+        };
+        let (index, term) = (it.last_log_index, it.last_log_term);
+        let known = self.view(request.origin.from).log;
+        let objection = if index > 0 && term == 0 {
+            "no entry has term 0".to_owned()
+        } else if self.stage() < Stage::Safety && Position::new(index, term) < known {
+            format!("it has had {known}")
+        } else {
+            return None;
+        };
+        let fault = format!("says that its log ends at {index} of term {term}, but {objection}");
+        Some(Clue::sender_of(request, &fault).and([refusal]))
+    }
+
     /// Blames `refusal`, unless the voter had a reason: another vote in the term, or a better log.
     fn blame_refusal(&self, refusal: &Envelope) -> Option<Clue> {
         let (voter, candidate, term) = (refusal.origin.from, refusal.to, refusal.message.term());
@@ -207,9 +244,7 @@ impl Simulation<'_> {
             Message::RequestVote(it) => Some(Position::new(it.last_log_index, it.last_log_term)),
             _ => None,
         };
-        let request = self.between(candidate, voter).find(|it| {
-            it.place < refusal.place && asks_for_vote(it) && it.message.term() == term
-        })?;
+        let request = self.request_of(refusal)?;
         let own = || {
             self.cluster
                 .sent

@@ -99,11 +99,9 @@ impl Simulation<'_> {
                  AppendEntries.",
             )
         } else if lagging.contains(&leader) {
-            (
-                "is acknowledged, but the leader does not apply it".to_owned(),
-                "When a majority, the leader included, has an entry, advance commit_index and \
-                 call io.apply. The entries before it are committed with it, whatever their term.",
-            )
+            let (what, mistake, found) = self.not_committed(leader, &recent);
+            clue = Some(found);
+            (what, mistake)
         } else {
             clue = index.and_then(|index| blame_commit(*lagging.first()?, index, &recent));
             (
@@ -114,6 +112,50 @@ impl Simulation<'_> {
         };
         let violation = incomplete(command, &what, limit).mistake(mistake);
         (violation, clue.unwrap_or_default())
+    }
+
+    /// Every follower has acknowledged the leader's whole log at some time, but the leader does not
+    /// apply it. Returns what goes wrong, the likely mistake, and the messages that show it.
+    fn not_committed(&self, leader: NodeId, recent: &[&Envelope]) -> (String, &'static str, Clue) {
+        let end = self.view(leader).log.index;
+        let is_complete = |it: &Envelope| it.to == leader && acknowledged(&it.message) >= Some(end);
+        let complete = newest(recent, is_complete);
+        let short = recent.iter().find_map(|it| {
+            let index = acknowledged(&it.message)?;
+            (it.to == leader && complete.is_none()).then_some((*it, index))
+        });
+        let Some((response, index)) = short else {
+            return (
+                "is acknowledged, but the leader does not apply it".to_owned(),
+                "When a majority, the leader included, has an entry, advance commit_index and \
+                 call io.apply. The entries before it are committed with it, whatever their term.",
+                Clue::showing(complete),
+            );
+        };
+        let node = response.origin.from;
+        let earlier = self.between(node, leader).find(|it| is_complete(it));
+        let what = format!(
+            "is not applied by the leader: n{node} has acknowledged index {end}, but its later \
+             responses accept only up to {index}"
+        );
+        let request = last_request(node, recent).filter(|(_, _, last)| index < *last);
+        let (mistake, clue) = if let Some((request, ..)) = request {
+            let fault = format!("accepts a request, but acknowledges only index {index}");
+            (
+                "A follower that accepts a request must answer with match_index set to \
+                 prev_log_index plus the number of entries, even if there are none. The leader must \
+                 never lower match_index, and must advance commit_index when a majority has an entry.",
+                Clue::sender_of(response, &fault).and([request]),
+            )
+        } else {
+            (
+                "A response confirms only the request that it answers, so a heartbeat should have \
+                 next_index - 1 as its prev_log_index. The leader must never lower match_index, and \
+                 must advance commit_index when a majority has an entry.",
+                Clue::showing([response]),
+            )
+        };
+        (what, mistake, clue.and(earlier))
     }
 
     /// Blames the step in which `node` installed its snapshot, unless it has restarted since.
