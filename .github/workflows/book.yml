@@ -1,4 +1,4 @@
-# Publishes the book to GitHub Pages, with the engine's documentation under /api.
+# Publishes the book to GitHub Pages, with the documentation of the engine and raft-node under /api.
 # It does not wait for the workflow CI, so that a fault elsewhere cannot keep the book offline.
 name: Book
 

@@ -19,8 +19,8 @@ pub(crate) struct Cli {
     #[arg(long, global = true, value_name = "DIR")]
     pub(crate) root: Option<PathBuf>,
 
-    /// Also build the engine's documentation, and link the chapters to it (for `serve`, `build`
-    /// and `check`)
+    /// Also build the documentation of the engine and of raft-node, and link the chapters to the
+    /// engine's (for `serve`, `build` and `check`)
     #[arg(long, global = true)]
     api: bool,
 

@@ -74,7 +74,9 @@ pub(crate) fn load_config(root: &Path, audience: Audience<'_>) -> Result<Config>
     if root.join(REDIRECTS).exists() {
         let failed = || format!("cannot read {REDIRECTS}");
         let text = fs::read_to_string(root.join(REDIRECTS)).with_context(failed)?;
-        let redirects: BTreeMap<String, String> = toml::from_str(&text).with_context(failed)?;
+        let mut redirects: BTreeMap<String, String> = toml::from_str(&text).with_context(failed)?;
+        let in_book_toml: Option<BTreeMap<String, String>> = config.get("output.html.redirect")?;
+        redirects.extend(in_book_toml.unwrap_or_default());
         config.set("output.html.redirect", redirects)?;
     }
     // Otherwise, mdBook would create an empty page for a `SUMMARY.md` entry without a file.
