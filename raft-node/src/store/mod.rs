@@ -49,6 +49,8 @@
 //! That takes about half a second, during which it still acknowledges writes. They are in the
 //! directory that was moved aside, or are lost with a deleted one. The node does not notice that a
 //! single file other than `lock` is deleted. On Windows, it notices only that `lock` is missing.
+//! Nor does it notice a move behind a directory that it may not enter, or behind a bind mount. Do
+//! not restart such a node automatically: move its directory back first, or it starts empty.
 //!
 //! The node checks the path right before it creates, replaces or deletes a file. So it leaves a new
 //! directory alone, unless that appears between the check and the operation, or during the start. A
