@@ -24,6 +24,8 @@ pub(crate) enum Control {
     Replication(oneshot::Sender<Option<Replication>>),
     /// Answer once this node has applied all entries that are committed now.
     CatchUp(oneshot::Sender<Result<(), Error>>),
+    /// Answer once the disk has finished the writes that are queued now.
+    Synced(oneshot::Sender<()>),
     /// Transfer leadership.
     Transfer(NodeId),
     /// Return the status.

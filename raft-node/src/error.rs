@@ -90,10 +90,14 @@ impl fmt::Display for Reason {
     }
 }
 
+/// Starts the text of [`Error::NotDone`]. This is part of the protocol: the answer to a request to
+/// leave is only a text, and nothing else in it says that the failure is certain.
+pub(crate) const NOT_DONE: &str = "not done: ";
+
 impl fmt::Display for Error {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Error::NotDone(reason) => write!(f, "not done: {reason}"),
+            Error::NotDone(reason) => write!(f, "{NOT_DONE}{reason}"),
             Error::Unknown(reason) => {
                 write!(
                     f,

@@ -32,6 +32,9 @@ pub enum StopKind {
     Other,
     /// The state differs from that of the other members: see [`divergence`](crate::divergence).
     Diverged,
+    /// The log lacks entries that this node has acknowledged. Do not start it with this directory
+    /// again, because the next start may not notice the loss. Replace it with a new node.
+    LostEntries,
 }
 
 impl StopReason {

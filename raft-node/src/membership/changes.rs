@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use raft_kernel::{Change, ConfChange, ConfState, Index, NodeId};
 use tokio::sync::{mpsc, oneshot, watch};
-use tokio::time::{Instant, timeout_at};
+use tokio::time::{Instant, timeout, timeout_at};
 
 use super::admission::Policy;
 use crate::control::{Control, SharedState, Status};
@@ -86,25 +86,52 @@ impl Membership {
     ) -> Result<(), Error> {
         let mut shared = self.shared.clone();
         let deadline = Instant::now() + TIMEOUT;
+        let mut failure: fn(Reason) -> Error = Error::NotDone;
         loop {
             let change = {
                 let shared = shared.borrow_and_update();
                 if let Some(why) = &shared.stopped {
                     return Err(Error::Unknown(Reason::Stopped(why.clone())));
                 }
-                next(&shared).map_err(|why| Error::NotDone(Reason::Impossible(why)))?
+                next(&shared).map_err(|why| failure(Reason::Impossible(why)))?
             };
             let Some(change) = change else {
-                return Ok(());
+                return self.synced_within(TIMEOUT).await;
             };
             if Instant::now() >= deadline {
                 return Err(Error::Unknown(Reason::TooSlow));
             }
             // Ignore errors: `shared` reports when the node has stopped.
             let _ = self.control.send(Control::Change(change)).await;
+            // From now on, the change may commit whatever `next` says.
+            failure = Error::Unknown;
             let again = (Instant::now() + RETRY_PAUSE).min(deadline);
             let _ = timeout_at(again, shared.changed()).await;
         }
+    }
+
+    /// Waits until a power failure can no longer undo the changes that this node has applied. Call
+    /// this before reporting one, because a change is applied while its commit index is being synced.
+    pub(crate) async fn synced(&self) -> Result<(), Reason> {
+        let (answer, synced) = oneshot::channel();
+        let _ = self.control.send(Control::Synced(answer)).await;
+        if synced.await.is_ok() {
+            return Ok(());
+        }
+        // A thread that fails drops its jobs before the node has published the reason.
+        let _ = self
+            .shared
+            .clone()
+            .wait_for(|it| it.stopped.is_some())
+            .await;
+        Err(self.stop_reason())
+    }
+
+    pub(super) async fn synced_within(&self, limit: Duration) -> Result<(), Error> {
+        let synced = timeout(limit, self.synced()).await;
+        synced
+            .unwrap_or(Err(Reason::TooSlow))
+            .map_err(Error::Unknown)
     }
 
     /// Adds a node as a learner. Returns its id.
@@ -399,7 +426,12 @@ impl Host for Membership {
             }
             Ok::<_, Error>(id)
         };
-        match adding.await {
+        let mut added = adding.await;
+        // A removed node stops when it is refused.
+        if matches!(added, Err(Error::NotDone(_))) {
+            added = self.synced_within(TIMEOUT).await.and(added);
+        }
+        match added {
             Ok(id) => {
                 let members = self.shared.borrow().members.clone();
                 let members = members.into_iter().map(|(id, member)| (id, member.address));
@@ -415,7 +447,12 @@ impl Host for Membership {
     }
 
     async fn remove(&self, id: NodeId) -> Result<(), String> {
-        let removed = self.remove_member(id, false).await;
+        let removed = if id > self.shared.borrow().highest_id {
+            let why = format!("another member has not heard of node {id} yet");
+            Err(Error::NotDone(Reason::Impossible(why)))
+        } else {
+            self.remove_member(id, false).await
+        };
         removed.map_err(|error| error.to_string())
     }
 }
@@ -501,6 +538,43 @@ mod tests {
             change,
             change_with_member(Change::Update(3), &member("new:1", 3))
         );
+    }
+
+    #[tokio::test]
+    async fn a_change_that_was_proposed_may_commit_although_it_is_no_longer_wanted() {
+        let (control, _requests) = mpsc::channel(1);
+        let (_shared, shared) = watch::channel(SharedState::default());
+        let membership = Membership {
+            cluster: 1,
+            asks_for_vote: true,
+            policy: Arc::default(),
+            control,
+            shared,
+        };
+        let mut once = Some(ConfChange::single(Change::Remove(2)));
+        let next = |_: &SharedState| once.take().map(Some).ok_or("no majority".to_owned());
+        let result = membership.propose_until(next).await;
+        assert!(matches!(result, Err(Error::Unknown(_))), "{result:?}");
+    }
+
+    #[tokio::test]
+    async fn a_member_that_has_not_heard_of_a_node_does_not_confirm_its_removal() {
+        let (control, mut requests) = mpsc::channel(1);
+        let (_shared, shared) = watch::channel(SharedState {
+            conf_state: ConfState::of_voters([1, 2]),
+            highest_id: 2,
+            ..SharedState::default()
+        });
+        let membership = Membership {
+            cluster: 1,
+            asks_for_vote: true,
+            policy: Arc::default(),
+            control,
+            shared,
+        };
+        tokio::spawn(async move { while requests.recv().await.is_some() {} });
+        let refusal = membership.remove(3).await.expect_err("it lags behind");
+        assert!(refusal.contains("has not heard of node 3"), "{refusal}");
     }
 
     #[test]

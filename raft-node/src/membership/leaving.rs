@@ -4,26 +4,35 @@
 use raft_kernel::NodeId;
 
 use crate::control::Ask;
+use crate::error::{Error, NOT_DONE, Reason};
 use crate::transport::{Question, Reply};
 
-/// Asks one of the `others` after another to remove node `id`. If none does, returns a member's
-/// reason, which says more than the failure to reach another one.
+/// Asks one of the `others` after another to remove node `id`. If all refuse or cannot be reached,
+/// returns a member's reason, which says more than the failure to reach another one.
 pub(crate) async fn request_removal(
     ask: &Ask,
     id: NodeId,
     others: Vec<(NodeId, String)>,
-) -> Result<(), String> {
-    let mut refusal = None;
+) -> Result<(), Error> {
+    let (mut refusal, mut is_unknown) = (None, false);
     let mut failure = format!("node {id} has no connection to another member");
     for (other, address) in others {
         match ask(other, address.clone(), Question::Remove(id)).await {
             Ok(Reply::Removed(Ok(()))) => return Ok(()),
-            Ok(Reply::Removed(Err(why))) => refusal = Some(why),
-            Ok(_) => failure = format!("unexpected reply from node {other} at {address}"),
+            Ok(Reply::Removed(Err(why))) if why.starts_with(NOT_DONE) => refusal = Some(why),
+            Ok(reply) => {
+                tracing::info!("node {other} has not confirmed this node's removal: {reply:?}");
+                is_unknown = true;
+            }
             Err(why) => failure = format!("cannot reach node {other} at {address}: {why}"),
         }
     }
-    Err(refusal.unwrap_or(failure))
+    if is_unknown {
+        return Err(Error::Unknown(Reason::TooSlow));
+    }
+    Err(Error::NotDone(Reason::Impossible(
+        refusal.unwrap_or(failure),
+    )))
 }
 
 #[cfg(test)]
@@ -36,17 +45,18 @@ mod tests {
 
     #[tokio::test]
     async fn a_member_that_has_just_died_does_not_hide_the_reason_for_a_refusal() {
+        let why = || Error::NotDone(Reason::Impossible("no majority".to_owned())).to_string();
         for dead in [1, 3] {
             let ask: Ask = Arc::new(move |other, _, _| {
                 Box::pin(ready(if other == dead {
                     Err(NoConnection::Later("connection refused".to_owned()))
                 } else {
-                    Ok(Reply::Removed(Err("no majority".to_owned())))
+                    Ok(Reply::Removed(Err(why())))
                 }))
             });
             let others = vec![(1, String::new()), (3, String::new())];
             let result = request_removal(&ask, 2, others).await;
-            assert_eq!(result, Err("no majority".to_owned()));
+            assert_eq!(result, Err(Error::NotDone(Reason::Impossible(why()))));
         }
     }
 }

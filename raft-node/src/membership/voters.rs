@@ -56,10 +56,11 @@ impl Membership {
             *conf_state != seen.conf_state && conf_state.voters_outgoing.is_empty()
         };
         match timeout(patience, shared.wait_for(has_changed)).await {
-            Ok(Ok(now)) if changes.iter().all(|step| shows(&now.conf_state, *step)) => Ok(()),
-            Ok(Err(_)) => Err(Error::Unknown(self.stop_reason())),
-            _ => Err(Error::Unknown(Reason::TooSlow)),
+            Ok(Ok(now)) if changes.iter().all(|step| shows(&now.conf_state, *step)) => {}
+            Ok(Err(_)) => return Err(Error::Unknown(self.stop_reason())),
+            _ => return Err(Error::Unknown(Reason::TooSlow)),
         }
+        self.synced_within(patience).await
     }
 }
 

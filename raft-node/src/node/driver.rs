@@ -220,6 +220,7 @@ where
                 let _ = answer.send(Replication::of(&self.core.status()));
             }
             Control::CatchUp(answer) => self.core.read(Read::CatchUp(answer), self.patience),
+            Control::Synced(answer) => _ = self.to_store.send(ToStore::Synced(answer)),
             Control::Transfer(to) => self.core.transfer(to)?,
             Control::Status(answer) => {
                 let _ = answer.send(self.status());
@@ -302,7 +303,7 @@ where
                              again. Start the node with an empty directory, so that it joins as a \
                              new member"
                         );
-                        return Err(End::Failed(StopReason::new(StopKind::Other, why)));
+                        return Err(End::Failed(StopReason::new(StopKind::LostEntries, why)));
                     }
                     Some(refused) => {
                         tracing::debug!("rejected a message from node {from}: {refused}");

@@ -39,7 +39,9 @@ use crate::membership::leaving;
 use crate::replica::Member;
 use crate::stop::{StopKind, StopReason};
 use crate::timeline::{self, Step};
-use crate::transport::{CallPool, Inbox, Local, PeerTraffic, Question, Transport, ask};
+use crate::transport::{
+    CallPool, Inbox, Local, PeerTraffic, Question, Reply, Transport, ask, exchange, open,
+};
 use crate::work::{Failures, Feed, SyncTimes};
 pub use builder::Builder;
 use driver::{Answer, Request};
@@ -347,7 +349,7 @@ impl<M: Machine> Node<M> {
         if has_stopped {
             return Err(Error::NotDone(self.membership.stop_reason()));
         }
-        Ok(())
+        self.membership.synced().await.map_err(Error::NotDone)
     }
 
     /// Makes one attempt, in the background, to contact a member at `address`. If it succeeds, both
@@ -401,9 +403,22 @@ impl<M: Machine> Node<M> {
 
     /// Removes a member, for example one that is permanently lost.
     ///
+    /// Success proves that this node does not list the member, and that a power failure cannot undo
+    /// a removal that it has applied. The other members may not know of the removal yet. Until they
+    /// do, they may need the removed node's vote to elect a leader.
+    ///
+    /// So if the removed node is a running voter, switch it off only after a majority of the
+    /// remaining voters have applied its removal. To wait for that, call [`read`](Node::read) and
+    /// then `remove` on each of them. Without the read, a node that lags behind may succeed only
+    /// because it has never heard of the member.
+    ///
+    /// A removed node also stops by itself, once it has had no leader for several election timeouts
+    /// and one member confirms its removal. It does not wait for a majority.
+    ///
     /// # Errors
     /// [`Reason::Impossible`] if no majority of the remaining voters is reachable, because the
     /// cluster could then commit nothing. [`remove_anyway`](Node::remove_anyway) skips this check.
+    /// After [`Error::Unknown`], the member may still be removed. It is safe to repeat the call.
     pub async fn remove(&self, id: NodeId) -> Result<(), Error> {
         self.membership.remove_member(id, false).await
     }
@@ -415,9 +430,15 @@ impl<M: Machine> Node<M> {
 
     /// Leaves the cluster and stops the node. Its directory cannot be used again.
     ///
+    /// Success proves that the removal is committed, and that one other member has applied it
+    /// durably. The node stops without waiting for the others. If a voter fails before they have
+    /// heard of the removal, they may have no leader until that voter returns. To keep this node
+    /// running longer, [`remove`](Node::remove) it through another member instead.
+    ///
     /// # Errors
     /// Fails like [`remove`](Node::remove), and also if this node has no connection to another
-    /// member. The node then continues to run.
+    /// member. The node then continues to run. After [`Error::Unknown`], it may still be removed,
+    /// and then stops by itself.
     pub async fn leave(&self) -> Result<(), Error> {
         self.hand_over().await;
         let others: Vec<(NodeId, String)> = match self.status().await {
@@ -428,8 +449,7 @@ impl<M: Machine> Node<M> {
                 .collect(),
             None => return Err(Error::NotDone(self.membership.stop_reason())),
         };
-        let removed = leaving::request_removal(&self.ask, self.id(), others).await;
-        removed.map_err(|why| Error::NotDone(Reason::Impossible(why)))?;
+        leaving::request_removal(&self.ask, self.id(), others).await?;
         self.end(Control::Left).await;
         Ok(())
     }
@@ -493,6 +513,12 @@ fn asking<T: Transport>(transport: T, local: Arc<Local>) -> Ask {
             match question {
                 Question::Call(_) | Question::Sample(_) | Question::Compared(_) => {
                     pool.call(&transport, &address, &hello, &question).await
+                }
+                // An error must mean that the request was not sent.
+                Question::Remove(_) => {
+                    let mut opened = open(&transport, &address, &hello).await?;
+                    let reply = exchange(&mut opened, &question).await;
+                    Ok(reply.unwrap_or_else(|why| Reply::Removed(Err(why.to_string()))))
                 }
                 _ => ask(&transport, &address, &hello, &question).await,
             }

@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 
 use raft_kernel::{AppendWork, ApplyWork, Entry, Index, NodeId};
 use tokio::sync::mpsc::UnboundedSender;
-use tokio::sync::watch;
+use tokio::sync::{oneshot, watch};
 
 use super::reading::Read;
 use super::state_machine::{Shared, ToApply, apply_entries};
@@ -34,6 +34,8 @@ pub(super) enum ToStore {
     },
     Remove(Unneeded),
     Peers(BTreeMap<NodeId, String>),
+    /// Answer once all earlier writes are finished.
+    Synced(oneshot::Sender<()>),
 }
 
 /// What the threads report to the node.
@@ -165,6 +167,7 @@ pub(super) fn store<L, S, N, P, O>(
         match next {
             Some(ToStore::Remove(unneeded)) => chores.add_removal(unneeded),
             Some(ToStore::Peers(addresses)) => chores.set_addresses(addresses),
+            Some(ToStore::Synced(answer)) => _ = answer.send(()),
             Some(ToStore::Write { .. }) | None => {}
         }
     };

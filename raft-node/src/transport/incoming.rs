@@ -381,7 +381,7 @@ pub(crate) async fn ask<T: Transport>(
 }
 
 /// Sends a request over an open connection, and returns the answer.
-pub(super) async fn exchange<S: AsyncRead + AsyncWrite + Send + Unpin>(
+pub(crate) async fn exchange<S: AsyncRead + AsyncWrite + Send + Unpin>(
     opened: &mut Opened<S>,
     question: &Question,
 ) -> Result<Reply, NoConnection> {

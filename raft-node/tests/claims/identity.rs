@@ -4,7 +4,7 @@ use std::fs;
 use std::time::Duration;
 
 use raft_node::transport::MemoryTransport;
-use raft_node::{Builder, Node};
+use raft_node::{Builder, Node, StopKind};
 use tokio::time::timeout;
 
 use crate::nodes::{List, Site, until, within};
@@ -224,8 +224,10 @@ async fn a_node_on_an_old_copy_of_its_directory_stops() {
     }
     second.stop().await;
     copy(&site, "old", "two");
-    let why = stopped(&start(two()).await).await;
+    let old = start(two()).await;
+    let why = stopped(&old).await;
     assert!(why.contains("old copy"), "{why}");
+    assert_eq!(old.stopped().await.kind(), StopKind::LostEntries);
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -16,6 +16,7 @@ mod hostile;
 mod identity;
 mod kills;
 mod layers;
+mod leaving;
 mod nodes;
 mod once;
 mod own_state;
