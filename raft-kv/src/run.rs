@@ -15,9 +15,9 @@ use raft_kv_server::metrics::{Scrape, catalog};
 use raft_kv_server::server::join::{NotAMember, resolve_join};
 use raft_kv_server::server::runtime::attach;
 use raft_kv_server::server::{ServeOptions, Server, Settings, StartError, Startup, has_member};
-use raft_node::Builder;
 use raft_node::disk::RealDirectory;
 use raft_node::lookup::connect_timeout;
+use raft_node::{Builder, StopKind, StopReason};
 
 use crate::address::Resolved;
 use crate::force::{self, ForceError};
@@ -116,6 +116,9 @@ pub enum RunError {
     /// The member's files are no longer at their path. Do not restart it automatically.
     #[error("the member has stopped: {0}, so a restart would not find its writes")]
     DirectoryLost(io::Error),
+    /// The log lacks entries that the member has acknowledged. Do not restart it with this data.
+    #[error("the member has stopped: {0}")]
+    LostEntries(StopReason),
 }
 
 /// Runs a member until Ctrl-C or SIGTERM. Once it serves clients, calls `on_start` with the server
@@ -178,10 +181,10 @@ pub(crate) async fn run_until(
         changed = become_ready(server.member(), &address) => Err(changed),
         never = exchange::await_move(&data, server.member()), if may_move => match never {},
         Some(why) = async { Some(store.as_ref()?.lost().await) } => Err(RunError::DirectoryLost(why)),
-        why = server.stopped_because() => if server.is_removed() {
-            Ok(Ending::Removed(why))
-        } else {
-            Err(RunError::Stopped(why))
+        why = node.stopped() => match why.kind() {
+            StopKind::Left | StopKind::Removed => Ok(Ending::Removed(why.to_string())),
+            StopKind::LostEntries => Err(RunError::LostEntries(why)),
+            _ => Err(RunError::Stopped(why.to_string())),
         },
     };
     let ending = ending.map_err(|why| lost(&opened).unwrap_or(why));

@@ -100,6 +100,10 @@ pub fn from_store(error: api::Error) -> Status {
 
 /// The node did not carry out a command or a read, or does not know whether it did.
 pub fn from_node(error: raft_node::Error) -> Status {
+    // A change of the members was proposed before it became impossible, so it may still commit.
+    if let raft_node::Error::Unknown(Reason::Impossible(_)) = error {
+        return timed_out();
+    }
     let (raft_node::Error::NotDone(reason) | raft_node::Error::Unknown(reason)) = error;
     match reason {
         Reason::NoLeader | Reason::TooSlow => timed_out(),

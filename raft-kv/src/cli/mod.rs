@@ -1,5 +1,5 @@
 //! The command line. The exit code is 0 if the program ended as requested, 1 if it failed, 2 for
-//! an invalid command line, and 3 if a member has lost its directory.
+//! an invalid command line, and 3 if a member has lost its directory or entries of its log.
 
 mod commands;
 
@@ -22,8 +22,8 @@ use crate::run::{Ending, RunError, run_until};
 use crate::system::{release_freed_memory_promptly, restart, say};
 use commands::Command;
 
-/// The exit code of a member that a supervisor must not restart, because it would start empty.
-const DIRECTORY_LOST: u8 = 3;
+/// The exit code of a member that a supervisor must not restart, because its data is lost.
+const DATA_LOST: u8 = 3;
 
 /// A replicated key-value store for etcd's clients.
 ///
@@ -165,8 +165,13 @@ async fn serve(options: Options, findings: Findings) -> Result<ExitCode, ()> {
                 if error.kind() == StartErrorKind::OtherCluster);
             let error = is_foreign.then_some("cluster ID mismatch");
             tracing::error!(target: FATAL, error, "{}", explain(&why).replace("\n--", ". --"));
-            let is_lost = matches!(why, RunError::DirectoryLost(_));
-            return is_lost.then_some(DIRECTORY_LOST.into()).ok_or(());
+            let is_lost = matches!(
+                why,
+                RunError::DirectoryLost(_)
+                    | RunError::LostEntries(_)
+                    | RunError::Start(StartError::LostEntries(_))
+            );
+            return is_lost.then_some(DATA_LOST.into()).ok_or(());
         }
     }
     Ok(ExitCode::SUCCESS)

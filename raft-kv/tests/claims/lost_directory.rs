@@ -5,10 +5,14 @@ use raft_kv_server::proto::etcdserverpb::kv_client::KvClient;
 use crate::directory::shell;
 use crate::support::{Member, Sandbox, in_repository, put, start_all, until};
 
-/// Waits for the exit code of a lost directory, after which our unit must not restart the member.
 async fn stays_down(member: &mut Member) {
-    assert_eq!(member.exited().await.code(), Some(3));
-    member.logged("deleted, moved or replaced").await;
+    stays_down_because(member, "deleted, moved or replaced").await;
+}
+
+/// Waits for the exit code of lost data, after which our unit must not restart the member.
+async fn stays_down_because(member: &mut Member, why: &str) {
+    assert_eq!(member.exited().await.code(), Some(3), "{}", member.log());
+    member.logged(why).await;
     let unit = std::fs::read_to_string(in_repository("raft-kv/deploy/raft-kv.service")).unwrap();
     let lists = unit
         .lines()
@@ -46,6 +50,34 @@ async fn one_member_of_three_keeps_its_id_once_the_directory_is_back() {
     a.start().await;
     let all = a.all_at(0).await.unwrap();
     assert_eq!((all.header.unwrap().member_id, all.count), (id, 1));
+}
+
+#[tokio::test]
+async fn a_member_that_has_lost_entries_stays_down() {
+    // With much to replay, the member notices the loss before it has finished starting.
+    for to_replay in [0, 300] {
+        let sandbox = Sandbox::new();
+        let mut leader = sandbox.plain("a", "--election-timeout 5000");
+        leader.start().await;
+        let join = format!("--election-timeout 5000 --join http://{}", leader.client);
+        let [mut other, mut member] = ["b", "c"].map(|name| sandbox.plain(name, &join));
+        other.start().await;
+        member.start().await;
+        leader.tolerates(1.0).await;
+        for _ in 0..to_replay {
+            member.put("key", &"x".repeat(50_000)).await;
+        }
+        member.kill();
+        shell(&sandbox, "cp -r c.etcd old");
+        member.start().await;
+        // Without the third member, the leader needs this one's acknowledgement.
+        other.kill();
+        leader.put("key", "value").await;
+        member.kill();
+        shell(&sandbox, "rm -r c.etcd; mv old c.etcd");
+        member.spawn();
+        stays_down_because(&mut member, "has lost entries").await;
+    }
 }
 
 #[tokio::test]

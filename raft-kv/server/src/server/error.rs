@@ -38,6 +38,9 @@ pub enum StartError {
     /// The node has stopped while it replayed its log.
     #[error("{}", .0.message())]
     Replay(#[from] tonic::Status),
+    /// The log lacks entries that the member has acknowledged. Do not restart it with this data.
+    #[error("the member has stopped: {0}")]
+    LostEntries(raft_node::StopReason),
 }
 
 fn remedy(kind: StartErrorKind) -> &'static str {

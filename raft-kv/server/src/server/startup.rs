@@ -7,7 +7,7 @@ use std::time::Duration;
 use raft_node::disk::RealDirectory;
 use raft_node::transport::Transport;
 use raft_node::wal::WalSettings;
-use raft_node::{Builder, Node};
+use raft_node::{Builder, Node, StopKind};
 use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
 
@@ -18,7 +18,7 @@ use crate::grpc::routes::services;
 use crate::http::router::{Router, RouterOptions};
 use crate::limits::{DEFAULT_CACHE_BYTES, KEPT_ENTRIES, SAVED_BYTES, SEGMENT_BYTES};
 use crate::member::compactor::compact;
-use crate::member::{Member, membership};
+use crate::member::{ApiConfig, Member, membership};
 use crate::metrics::Metrics;
 use crate::state::{Records, State};
 
@@ -111,8 +111,7 @@ impl Startup {
         let cache_bytes = options.cache_bytes.unwrap_or(DEFAULT_CACHE_BYTES);
         let is_newest = options.restores_to_newest_format;
         let configure = |node| configure(with_caches(node, cache_bytes, is_nested, is_newest));
-        let node = start_node(&settings, options.api.request_timeout(), configure).await?;
-        let member = Member::with_config(node, options.api).await?;
+        let member = start_member(&settings, options.api, configure).await?;
         if options.has_peer_tls {
             member.set_peer_scheme("https");
         }
@@ -179,16 +178,16 @@ fn with_caches(
     })
 }
 
-async fn start_node<T: Transport>(
+async fn start_member<T: Transport>(
     settings: &Settings,
-    request_timeout: Duration,
+    api: ApiConfig,
     configure: impl FnOnce(Builder<State>) -> Builder<State, T>,
-) -> Result<Node<State>, StartError> {
+) -> Result<Member, StartError> {
     let is_new = !has_member(&settings.directory);
     let mut node = Node::<State>::open(&settings.directory)
         .listen(&settings.peers)
         .tick(settings.heartbeat)
-        .patience(request_timeout)
+        .patience(api.request_timeout())
         .saves(settings.snapshot_entries, SAVED_BYTES)
         .kept_entries(settings.snapshot_entries.min(KEPT_ENTRIES));
     if let Some(advertised) = &settings.advertised {
@@ -214,19 +213,30 @@ async fn start_node<T: Transport>(
         membership::updated_address(&records.borrow(), *cluster, address)
     });
     let node = runtime::attach(configure(node).start()).await??;
-    let records = node.read_stale(State::records).await?;
-    running.get_or_init(|| (records, node.cluster()));
-    if is_new {
-        node.joined().await?;
-        // A founder that began as the only voter serves no client before a majority of the initial
-        // members has joined it.
-        let initial = settings.create_with.len() + 1;
-        let lacks_majority = |status: raft_node::Status| 2 * status.reachable.len() <= initial;
-        while node.id() == 1 && node.status().await.is_some_and(lacks_majority) {
-            sleep(MAJORITY_POLL).await;
+    let member = async {
+        let records = node.read_stale(State::records).await?;
+        running.get_or_init(|| (records, node.cluster()));
+        if is_new {
+            node.joined().await?;
+            // A founder that began as the only voter serves no client before a majority of the initial
+            // members has joined it.
+            let initial = settings.create_with.len() + 1;
+            let lacks_majority = |status: raft_node::Status| 2 * status.reachable.len() <= initial;
+            while node.id() == 1 && node.status().await.is_some_and(lacks_majority) {
+                sleep(MAJORITY_POLL).await;
+            }
+        }
+        Ok(Member::with_config(node.clone(), api).await?)
+    };
+    let member = member.await;
+    // The leader may reveal a loss while the node is still replaying its log.
+    if member.is_err() && node.status().await.is_none() {
+        let why = node.stopped().await;
+        if why.kind() == StopKind::LostEntries {
+            return Err(StartError::LostEntries(why));
         }
     }
-    Ok(node)
+    member
 }
 
 /// Publishes the name and URLs of this member as soon as there is a majority.
