@@ -38,8 +38,9 @@ pub struct SlowDisk {
 
 impl Disk for SlowDisk {
     fn write(&mut self, writes: &[Write<'_>]) -> Result<()> {
-        // Losing the commit index in a crash is harmless. So there is no delay if only the commit
-        // index has changed.
+        // Losing the commit index in a crash is harmless, unless it covers a configuration change:
+        // a real disk must sync that one. This disk never crashes, so there is no delay if only the
+        // commit index has changed.
         if writes.iter().any(Write::must_sync) {
             thread::sleep(self.delay);
         }
