@@ -89,6 +89,12 @@ impl Customer {
         }
     }
 
+    pub(crate) fn set_paused(&mut self, paused: bool) {
+        if let Some(call) = &mut self.call {
+            call.set_paused(paused);
+        }
+    }
+
     /// Ends the client, if it still runs.
     pub(crate) fn leave(self, statement: &mut Statement) {
         if let Some(&order) = self.orders.front().filter(|_| self.call.is_some()) {

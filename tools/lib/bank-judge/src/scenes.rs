@@ -3,14 +3,22 @@
 //! A scene asks nothing of a later milestone: before 4, no id is repeated and each client gets one
 //! address, and before 5, a balance is read only from a node that has caught up.
 
+use std::slice;
 use std::time::{Duration, Instant};
 
 use testbed::Status;
 
+use crate::customer::Customer;
 use crate::rules::{Bank, Order, Receipt};
 use crate::stage::{ANSWER_TIMEOUT, FILLER, RETRY_FOR, Result, Stage, Stop};
 
 const ALL: [usize; 3] = [1, 2, 3];
+/// How often a move is played if a client can miss its reply by chance.
+const ROUNDS: u32 = 3;
+/// The shortest time limit for a client's attempt that the scenes are designed for.
+const SHORT_ATTEMPT: Duration = Duration::from_millis(500);
+/// How many clients wait at a follower when it loses its leader.
+const LISTENERS: usize = 6;
 const COULD_BE_LOST: &str = "If it died now, the order could be lost.";
 
 /// Pauses the followers, and sends each order to the leader, which cannot commit any.
@@ -137,49 +145,65 @@ fn expect_silence(stage: &Stage<'_>, leader: usize, danger: &str) -> Result<()> 
 }
 
 pub(crate) fn done_without_a_majority(stage: &mut Stage<'_>) -> Result<()> {
-    // This needs a short log: after a snapshot, the old leader would not apply the new entries.
-    replace_entries(stage)?;
+    let mut was_in_time = false;
+    for round in 0..ROUNDS {
+        was_in_time |= replace_entries(stage, 100 * (round + 1))?;
+    }
+    if !was_in_time {
+        let why = "The old leader came back too late to answer its customers.";
+        return Err(Stop::Unstaged(why.into()));
+    }
     abandon_a_transfer(stage)
 }
 
-/// While customers wait at a leader, its successor commits another order at one of their indexes.
-fn replace_entries(stage: &mut Stage<'_>) -> Result<()> {
-    stage.deposit(6, 100)?;
+/// While customers wait at a leader, its successor commits other orders at their indexes.
+/// Uses accounts from `base` on, and returns whether the old leader came back in time to answer.
+fn replace_entries(stage: &mut Stage<'_>, base: u32) -> Result<bool> {
+    stage.deposit(base, 100)?;
+    stage.catch_up()?;
     let nodes = stage.cast()?;
     // Paused followers would find the entries in their sockets.
     stage.kill(&nodes[1..]);
     let sent = Instant::now();
-    // One order is not enough, because each new leader begins with an empty entry.
-    let accounts = [3, 4, 5];
+    // A hasty client hangs up during the election unless it is paused. But one that wakes up after
+    // its time limit may overlook its answer, so we pause many, and leave a few running.
+    let (accounts, paused) = ([1, 2, 3, 4, 5, 6, 7, 8, 9, 10].map(|it| base + it), 8);
     for to in accounts {
         let order = stage.order(None, to, 10);
         stage.send(&nodes[..1], &[order]);
     }
     expect_leader(stage, nodes[0])?;
-    stage.statement.focus.push(6);
+    stage.statement.focus.push(base);
     expect_silence(stage, nodes[0], COULD_BE_LOST)?;
-    stage.pause(&nodes[..1]);
-    stage.revive(&nodes[1..])?;
-    let (successor, order) = (stage.leader()?, stage.order(None, 6, 500));
-    stage.send(&[successor], &[order]);
-    stage.wait_until("an answer", |it| !it.customers[accounts.len()].is_waiting())?;
-    stage.revive(&nodes[..1])?;
-    stage.operate("status", nodes[0], "")?;
-    let was_in_time = sent.elapsed() < ANSWER_TIMEOUT;
+    let is_served = |it: &Stage<'_>| {
+        let mut newcomers = it.customers.iter().skip(accounts.len());
+        !newcomers.any(Customer::is_waiting)
+    };
+    let was_in_time = stage.with_clients_paused(paused, |stage| {
+        stage.pause(&nodes[..1]);
+        stage.revive(&nodes[1..])?;
+        let (successor, order) = (stage.leader()?, stage.order(None, base, 500));
+        stage.send(&[successor], &[order]);
+        stage.wait_until("an answer", is_served)?;
+        stage.revive(&nodes[..1])?;
+        stage.operate("status", nodes[0], "")?;
+        let was_in_time = sent.elapsed() < ANSWER_TIMEOUT;
+        // A client that has tried again waits at a later index. These orders come only now,
+        // because the old leader must get them as entries, and not in a snapshot.
+        for first in (base + 20..).step_by(4).take(accounts.len()) {
+            let orders = [0, 1, 2, 3].map(|it| first + it);
+            let orders = orders.map(|to| stage.order(None, to, to.into()));
+            stage.send(&[successor], &orders);
+        }
+        stage.wait_until("the answers", is_served)?;
+        stage.let_orders_arrive(nodes[0])?;
+        Ok(was_in_time)
+    })?;
     stage.await_customers()?;
-    let answer = stage.bank.right_answer(order);
-    if stage
-        .receipts
-        .iter()
-        .any(|it| it.order != order && it.answer == answer)
-    {
-        let why = "A customer got the answer to another order, whose entry had replaced theirs.\n\
-                   An index alone does not identify an entry.";
-        return Err(Stop::Broken(why.into()));
-    }
+    expect_own_answers(stage)?;
 
     // The old leader's customers need not get an answer, but what they are told must be true.
-    let mut certain = vec![6];
+    let mut certain = vec![base];
     for (customer, account) in stage.customers.drain(..accounts.len()).zip(accounts) {
         if customer.orders.is_empty() || customer.has_failed() {
             certain.push(account);
@@ -188,11 +212,25 @@ fn replace_entries(stage: &mut Stage<'_>) -> Result<()> {
     }
     stage.settle()?;
     stage.audit(&certain)?;
-    if !was_in_time {
-        let why = "The old leader came back too late to answer its customers.";
-        return Err(Stop::Unstaged(why.into()));
-    }
-    Ok(())
+    Ok(was_in_time)
+}
+
+/// Judges answers one at a time, which is possible if each order has an account of its own.
+fn expect_own_answers(stage: &mut Stage<'_>) -> Result<()> {
+    let (bank, receipts) = (&stage.bank, &stage.receipts);
+    let is_right = |it: &&Receipt| it.answer == bank.right_answer(it.order);
+    let Some(wrong) = receipts.iter().find(|it| !is_right(it)) else {
+        return Ok(());
+    };
+    stage.statement.focus = wrong.order.accounts().into();
+    let mut right = receipts.iter().filter(is_right);
+    let Some(other) = right.find(|it| it.answer == wrong.answer) else {
+        return Err(Stop::Broken(bank.object_to(slice::from_ref(wrong))));
+    };
+    stage.statement.focus.extend(other.order.accounts());
+    let why = "A customer got the answer to another order, whose entry had replaced theirs.\n\
+               An index alone does not identify an entry.";
+    Err(Stop::Broken(why.into()))
 }
 
 /// A transfer's first entry commits after its leader and its client have died. Nobody repeats it.
@@ -378,24 +416,81 @@ pub(crate) fn client_gives_up(stage: &mut Stage<'_>) -> Result<()> {
     stage.ask(nodes[0], order)?;
     stage.audit(&[1])?;
 
-    // A follower may forward an order, and then lose its leader. It cannot win an election alone,
-    // so the leader wakes up in the same term, and finds the order in its socket.
-    let (leader, order) = (stage.leader()?, stage.order(None, 1, 20));
-    let follower = if leader == nodes[0] {
-        nodes[1]
-    } else {
-        nodes[0]
-    };
-    stage.pause(&[leader]);
-    stage.send(&[follower], &[order]);
-    stage.await_customers()?;
-    if stage.customers[0].has_failed() {
-        stage.dismiss();
-        stage.revive(&[leader])?;
-        stage.catch_up()?;
-        expect_no_effect(stage, order)?;
+    // A follower may forward an order, and then lose its leader in one of two ways.
+    let pair = [nodes[0], nodes[1]];
+    leader_falls_silent(stage, pair)?;
+    // Each round takes ten seconds, so only a busy machine gets more than one.
+    for round in 0..ROUNDS {
+        if leader_hangs_up(stage, pair, 200 + 100 * round)? < SHORT_ATTEMPT {
+            break;
+        }
     }
     Ok(())
+}
+
+/// Returns the two running nodes, the leader first.
+fn leader_first(stage: &mut Stage<'_>, mut pair: [usize; 2]) -> Result<[usize; 2]> {
+    let leader = stage.leader()?;
+    pair.sort_by_key(|&id| id != leader);
+    Ok(pair)
+}
+
+/// The follower cannot win an election alone, so the leader wakes up in the same term, and finds
+/// the forwarded orders in its socket.
+fn leader_falls_silent(stage: &mut Stage<'_>, pair: [usize; 2]) -> Result<()> {
+    let [leader, follower] = leader_first(stage, pair)?;
+    stage.pause(&[leader]);
+    // A client that has hung up once exits with 3, whatever the follower says. So new ones keep
+    // coming until the follower gives up on its leader, and the latest of them are still listening.
+    for account in 100..160 {
+        if stage.customers.len() == LISTENERS {
+            stage.customers.remove(0).leave(&mut stage.statement);
+        }
+        let order = stage.order(None, account, 20);
+        stage.send(&[follower], &[order]);
+        let status = stage.ask_for_status(follower, 1, Duration::from_millis(50))?;
+        if Status::parse(&status).is_some_and(|it| it.role != "follower") {
+            break;
+        }
+    }
+    check_failures(stage, leader)
+}
+
+/// The leader stores the forwarded orders, and dies before it can commit them.
+/// Uses accounts from `base` on, and returns how long the first client had to wait for that.
+fn leader_hangs_up(stage: &mut Stage<'_>, pair: [usize; 2], base: u32) -> Result<Duration> {
+    let [leader, follower] = leader_first(stage, pair)?;
+    let began = Instant::now();
+    stage.pause(&[leader]);
+    // These steps take no longer than they must, because a client's attempt may be short.
+    for account in (base..).take(LISTENERS) {
+        let order = stage.order(None, account, 20);
+        stage.send(&[follower], &[order]);
+        stage.operate("status", follower, "")?;
+    }
+    stage.with_clients_paused(LISTENERS, |stage| {
+        stage.pause(&[follower]);
+        stage.revive(&[leader])?;
+        // The first answer may overtake the orders on their way to the disk.
+        stage.ask_for_status(leader, 2, Duration::ZERO)?;
+        stage.kill(&[leader]);
+        stage.revive(&[follower])?;
+        stage.operate("status", follower, "")
+    })?;
+    let waited = began.elapsed();
+    check_failures(stage, leader)?;
+    Ok(waited)
+}
+
+/// Lets the clients give up, brings `leader` back, and checks the deposits that ended with code 1.
+fn check_failures(stage: &mut Stage<'_>, leader: usize) -> Result<()> {
+    stage.await_customers()?;
+    let failed = stage.customers.iter().filter(|it| it.has_failed());
+    let deposits: Vec<Order> = failed.map(|it| it.orders[0]).collect();
+    stage.dismiss();
+    stage.revive(&[leader])?;
+    stage.catch_up()?;
+    (deposits.into_iter()).try_for_each(|it| expect_no_effect(stage, it))
 }
 
 /// Checks a deposit whose client has exited with 1.

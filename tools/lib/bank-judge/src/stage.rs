@@ -198,6 +198,22 @@ impl<'a> Stage<'a> {
         Ok(())
     }
 
+    /// Pauses the clients of the first `count` customers during `act`, so that they cannot hang up.
+    /// Their own time limits keep running, so a scene must not require answers from them afterwards.
+    /// If `act` fails, the scene ends, which kills them.
+    pub(crate) fn with_clients_paused<T>(
+        &mut self,
+        count: usize,
+        act: impl FnOnce(&mut Self) -> Result<T>,
+    ) -> Result<T> {
+        self.statement.note(&format!("pause {count} clients"));
+        (self.customers.iter_mut().take(count)).for_each(|it| it.set_paused(true));
+        let outcome = act(self)?;
+        self.statement.note("resume those clients");
+        (self.customers.iter_mut().take(count)).for_each(|it| it.set_paused(false));
+        Ok(outcome)
+    }
+
     fn name(&self, ids: &[usize]) -> String {
         match *ids {
             [id] if self.cluster.leader().is_some_and(|it| it.0.id == id) => {
@@ -241,12 +257,26 @@ impl<'a> Stage<'a> {
     /// Gives the customers the time to reach `node`, however slow the machine is: clients that
     /// start later must first get there and back. Returns the node's status.
     pub(crate) fn let_orders_arrive(&mut self, node: usize) -> Result<String> {
-        let (began, mut trips) = (Instant::now(), 0);
-        while trips < 3 || began.elapsed() < HOLD {
-            self.operate("status", node, "")?;
-            trips += 1;
-        }
+        self.ask_for_status(node, 3, HOLD)?;
         self.operate("status", node, "")
+    }
+
+    /// Asks `node` for its status at least `trips` times, and for at least `duration`.
+    /// Returns the last answer.
+    pub(crate) fn ask_for_status(
+        &mut self,
+        node: usize,
+        trips: usize,
+        duration: Duration,
+    ) -> Result<String> {
+        let (began, mut made) = (Instant::now(), 0);
+        loop {
+            let status = self.operate("status", node, "")?;
+            made += 1;
+            if made >= trips && began.elapsed() >= duration {
+                return Ok(status);
+            }
+        }
     }
 
     /// Waits until each customer has all answers or has given up, or else until the timeout.

@@ -1,7 +1,7 @@
 //! The judge passes our bank, and catches each mistake in `mistakes.toml`.
 //!
 //! `RUNS=10` repeats the judging. `ONLY=TEXT` selects the cases whose `PROMISE--NAME` contains the
-//! text; our bank's name is `ours`. The executables stay in `target/tmp/bank`.
+//! text; the right banks are `ours` and `other`. The executables stay in `target/tmp/bank`.
 
 #![cfg(unix)]
 
@@ -119,6 +119,20 @@ fn our_bank_keeps_every_promise() {
         .map(|it| it.name)
         .collect();
     assert!(failed.is_empty(), "not always kept: {failed:#?}");
+}
+
+#[test]
+fn a_right_bank_with_a_hasty_client_passes_the_scenes_that_pause_clients() {
+    let _lock = lock();
+    let design: BTreeMap<String, Vec<Replacement>> =
+        toml::from_str(include_str!("other-design.toml")).unwrap();
+    let bank = build("other", solution_with(&design["replace"]));
+    for name in ["done_without_a_majority", "client_gives_up"] {
+        let promise = PROMISES.iter().find(|it| it.name == name).expect(name);
+        if is_selected(&format!("{name}--other")) {
+            assert!(always_gets("kept", &bank, promise), "{name}");
+        }
+    }
 }
 
 #[test]

@@ -11,7 +11,7 @@ use tempfile::TempDir;
 use toolkit::failure::Failure;
 
 use crate::Error;
-use crate::group::{Group, exclusively};
+use crate::group::{Group, exclusively, set_paused};
 
 /// The most bytes that are read from each output of a client.
 const MAX_OUTPUT: u64 = 64 << 10;
@@ -101,6 +101,14 @@ impl Call {
     /// The time since the client was started.
     pub fn age(&self) -> Duration {
         self.started.elapsed()
+    }
+
+    /// Sends SIGSTOP or SIGCONT. A paused client is killed on drop like any other.
+    pub fn set_paused(&mut self, paused: bool) {
+        // Once a process has been reaped, its id may belong to another.
+        if matches!(self.process.try_wait(), Ok(None)) {
+            set_paused(&self.process, paused);
+        }
     }
 
     /// Returns `None` while the client runs. An exit code that is no [`Outcome`] is an error.
