@@ -143,16 +143,17 @@ pub enum StorageWrites {
     /// **Writes.** Put every [`AppendWork`](crate::AppendWork) into one queue, unless it
     /// `is_empty`. Even one without data must wait its turn, because its messages may depend on an
     /// earlier write. Send its `messages` and call `appended` only when it and all earlier writes
-    /// are stored, and make those calls in order. Several writes may share an `fsync` if a crash
-    /// can keep only their beginning, in the order that `AppendWork` gives. Let the same thread
-    /// store your own snapshots and compact the log, between two writes.
+    /// are stored, and synced if they have `must_sync`. Make those calls in order. Several writes
+    /// may share an `fsync` if you still keep the order that `AppendWork` gives, and recovery never
+    /// keeps a later write without the earlier ones. Let the same thread store your own snapshots
+    /// and compact the log, between two writes.
     ///
     /// **Applying.** Put every [`ApplyWork`](crate::ApplyWork) into a second queue, and call
-    /// `applied` for each in order, after its configuration changes have taken effect. Once a
-    /// received snapshot is durable, put it into the same queue, behind the older entries. When you
-    /// call `appended` for it, the engine starts to hand out the newer entries, so queue it *before
-    /// you take the next `Ready`*. From that call on, do not pass a change that the snapshot covers
-    /// to `apply_conf_change`, even if it was already waiting in the queue.
+    /// `applied` for each in order, after its configuration changes have taken effect. When a
+    /// received snapshot is durable, call `appended` and put it into that queue, both *before you
+    /// take the next `Ready`*, which may contain newer entries. After that call, skip every
+    /// configuration change that the snapshot covers, even if it was already waiting in the queue.
+    /// If a client is waiting for such a change, its outcome is unknown.
     ///
     /// **Threads.** If a queue is full, keep the job and take no more messages or proposals, but go
     /// on taking results. If a thread ends, or the apply thread makes no progress for too long,

@@ -111,7 +111,8 @@
 //!
 //! Raft tolerates nodes that crash, but not nodes that send false information (Byzantine faults). A
 //! single message with the highest possible term can prevent all further elections. Accept messages
-//! only from members of the cluster.
+//! only from nodes that have proved that they belong to your cluster. The configuration is no test
+//! for that, since it may not list a new member yet.
 //!
 //! # Source code
 //!

@@ -89,13 +89,16 @@ impl<S: Storage> RawNode<S> {
     ///
     /// - If you append to a file, give each record a checksum. Keep the records before the first
     ///   one that is torn or missing, and erase everything after them before you append again. That
-    ///   is safe only for what you wrote after the last completed sync. If anything older is
-    ///   damaged, [replace the node](Config::id). If you sync each record before you write the
-    ///   next, a valid record after a damaged one reveals such a loss.
+    ///   is safe for a torn write, on which nobody has relied. Damage to a record that had been
+    ///   synced can look the same, but then you must [replace the node](Config::id). If you sync
+    ///   each record before you write the next, a valid record after a damaged one proves such a
+    ///   loss.
     /// - Keep the log if it starts right after the stored snapshot, or contains the snapshot's last
     ///   entry with the same term. If it starts later, entries are lost: replace the node. Any
     ///   other log was about to be replaced, so discard it. The result must fulfil the invariants
     ///   of [`Storage`].
+    /// - Leave the hard state as it is. The engine copes with one that is behind the log or the
+    ///   snapshot.
     /// - **Make what you recover durable.** After a process is killed, its unsynced writes are
     ///   still in the operating system's cache, and the node would acknowledge them without asking
     ///   for a sync. Write what you have read to new files, and rename them into place. Make each
@@ -271,12 +274,12 @@ impl<S: Storage> RawNode<S> {
     /// Keep the latest configuration for your next snapshot. It comes from this method, from a
     /// snapshot that you restore, or, right after a start, from [`status`](RawNode::status).
     ///
-    /// A commit index that covers the change must be durable before you tell anybody that this node
-    /// has applied it, **even without [`must_sync`](AppendWork::must_sync)**. Otherwise, a power
+    /// Before you tell anybody that this node has applied the change, a commit index that covers it
+    /// must be durable, **even without [`must_sync`](AppendWork::must_sync)**. Otherwise, a power
     /// failure brings back the old configuration, and the node may wait forever for the vote of a
     /// machine that is gone. Either sync every write that has a hard state, or sync the latest hard
-    /// state before you apply a change. With asynchronous writes, wait for the writes of the same
-    /// `Ready` and all earlier ones.
+    /// state just before you apply a change. With asynchronous writes, wait until the write of the
+    /// same `Ready` and all earlier ones are finished and synced.
     ///
     /// # Errors
     /// Returns [`Error::ConfChange`] if the change is invalid. The configuration then stays the
@@ -287,7 +290,8 @@ impl<S: Storage> RawNode<S> {
 
     /// Requests a read index for a linearizable read (dissertation, section 6.4).
     ///
-    /// 1. Call this *after* the read has arrived, with a `context` that no earlier read has used.
+    /// 1. Call this *after* the read has arrived, with a `context` that no other read has used
+    ///    since the start.
     /// 2. Wait for a [`ReadState`](crate::ReadState) with that `context` in a later [`Ready`].
     ///    There is no response if the leader changes or a message is lost, so try again after a
     ///    timeout.

@@ -112,9 +112,9 @@ impl ConfState {
 /// that you have applied. It has that entry's index and term, and the configuration as of that
 /// entry. Never let it replace a newer snapshot, which may have arrived while you were taking it.
 ///
-/// Make it durable before you discard any entry. If that write fails, keep the old snapshot and the
-/// log. When you do compact, discard the oldest entries first, and keep enough for a follower to
-/// catch up after it has received a snapshot.
+/// Make it durable before you discard any entry. If that write fails, discard nothing. Discard the
+/// oldest entries first, and store the term of the last one that you discard. Keep enough entries
+/// for a follower to catch up after it has received a snapshot.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 pub struct Snapshot {
