@@ -20,8 +20,8 @@ pub struct Config {
     ///
     /// It belongs to one storage and one process, so store it with the data, lock the directory,
     /// and never start a copy. A removed node may return with its id and its storage. But a node
-    /// whose storage was lost or rolled back, for example from a backup, must be removed from the
-    /// cluster, and may return only as an empty node with a new id.
+    /// whose storage was lost or rolled back, for example from a backup, must stay off, and be
+    /// removed from the cluster. It may return only as an empty node with a new id.
     pub id: NodeId,
     /// The seed for randomized election timeouts and for the ids of read requests.
     ///

@@ -45,9 +45,9 @@ pub enum Error {
     /// itself: the node would still vote, and could help to elect a leader that lacks committed
     /// entries.
     ///
-    /// Act on the first report, and do not restart the node. This error comes only from a leader
-    /// that remembers the acknowledgement, so the next election hides the loss.
-    /// [`Event::CommitBeyondLog`](crate::Event::CommitBeyondLog) can reveal one too, but many
+    /// Act on the first report, and do not restart the node or let a supervisor do so. This error
+    /// comes only from a leader that remembers the acknowledgement, so the next election hides the
+    /// loss. [`Event::CommitBeyondLog`](crate::Event::CommitBeyondLog) can reveal one too, but many
     /// losses leave no evidence at all.
     LostEntries {
         /// The leader's commit index.

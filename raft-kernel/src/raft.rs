@@ -132,7 +132,6 @@ impl<S: Storage> Raft<S> {
     }
 
     /// Restores the node's persistent state from storage (paper, figure 2).
-    // ANCHOR: restart
     fn restart(&mut self, applied: Index, initial: &crate::InitialState) -> Result<(), Error> {
         let last_index = self.log.last_index();
         let restored =
@@ -175,7 +174,6 @@ impl<S: Storage> Raft<S> {
         self.become_follower(self.term, None);
         Ok(())
     }
-    // ANCHOR_END: restart
 
     /// Returns an error if the configuration, the log and the state machine are inconsistent.
     fn check_start(&self, applied: Index, conf_index: Index) -> Result<(), Error> {

@@ -183,10 +183,9 @@ impl<S: Storage> RawNode<S> {
     /// node a founder, since its disk may have been replaced: that takes an explicit command from
     /// the operator. Otherwise, two clusters can accept writes under one name.
     ///
-    /// If a crash can leave the first write incomplete (a torn write), store the list of founders
-    /// before it, and call this at every start of a founder. If the write was torn, the node
-    /// bootstraps again. Otherwise, the call returns [`Error::AlreadyBootstrapped`], which you
-    /// ignore.
+    /// A crash can tear or lose the first write. So make the list of founders durable before it,
+    /// and call this at every start of a founder. If the write was incomplete, the node bootstraps
+    /// again. Otherwise, the call returns [`Error::AlreadyBootstrapped`], which you ignore.
     ///
     /// # Errors
     /// Returns [`Error::AlreadyBootstrapped`] if the node already has a term, a vote, or entries
@@ -254,10 +253,11 @@ impl<S: Storage> RawNode<S> {
     /// [`Config::validate_conf_changes`]. [`Proposed`] says how to tell whether the change was
     /// made.
     ///
-    /// Keep a removed voter running until a majority of the remaining voters have applied its
-    /// removal, and have [made its commit index durable](RawNode::apply_conf_change). With a joint
-    /// configuration, that is the change that leaves it. Otherwise, they may still need its vote,
-    /// and can never elect a leader.
+    /// Keep a removed or demoted voter running until a majority of the new configuration's voters
+    /// have applied the change, and have [made its commit index
+    /// durable](RawNode::apply_conf_change). With a joint configuration, that is the change that
+    /// leaves it. Otherwise, they may still need its vote, and can never elect a leader. A node
+    /// that has [lost entries](Error::LostEntries) must stay off even so.
     ///
     /// # Errors
     /// Returns [`Error::ProposalDropped`] with the reason and the change.

@@ -90,7 +90,8 @@ fn move_all(messages: &mut Vec<Message>, outbox: &mut Vec<Message>) {
 /// One `fsync` at the end keeps no order, and a commit index that survives without its entries
 /// makes the node apply the old entries in their place.
 ///
-/// 1. The snapshot, and then the removal of the old log, all at once or newest entry first.
+/// 1. The snapshot, and then the removal of the old log: all at once, or newest entry first with
+///    each removal durable before the next.
 /// 2. The removal of the entries that are being replaced; see [`entries`](AppendWork::entries).
 /// 3. The new entries. A crash may cut them short, but [recovery](crate::RawNode::new) must leave
 ///    no gap.
@@ -104,9 +105,13 @@ fn move_all(messages: &mut Vec<Message>, outbox: &mut Vec<Message>) {
 /// it over an old one.
 ///
 /// # Failed writes
-/// If a write or a sync fails, stop the node. Do not retry it, send its messages, or acknowledge it
-/// or any later write. The node may start again once all its threads have ended, but only from what
-/// is on the disk, and after [recovery](crate::RawNode::new).
+/// If any write, sync, rename or removal in the storage fails, stop the node, even during a
+/// compaction or a recovery. Do not retry the operation. Do not send the messages that waited for
+/// it, or acknowledge it or any later write. Only a snapshot of your own may fail without stopping
+/// the node, and only if it has not yet touched any file that recovery reads.
+///
+/// The node may start again once all its threads have ended, but only from what is on the disk, and
+/// after [recovery](crate::RawNode::new).
 #[derive(Debug)]
 #[must_use = "persist the data, and then acknowledge it"]
 pub struct AppendWork {

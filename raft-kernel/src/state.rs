@@ -112,9 +112,10 @@ impl ConfState {
 /// that you have applied. It has that entry's index and term, and the configuration as of that
 /// entry. Never let it replace a newer snapshot, which may have arrived while you were taking it.
 ///
-/// Make it durable before you discard any entry. If that write fails, discard nothing. Discard the
-/// oldest entries first, and store the term of the last one that you discard. Keep enough entries
-/// for a follower to catch up after it has received a snapshot.
+/// Make it durable before you discard any entry, and store the term of the last entry that you
+/// discard. A crash must leave no gap, so discard them all at once, or oldest first with each
+/// removal durable before the next. Keep enough entries for a follower to catch up after it has
+/// received a snapshot.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 pub struct Snapshot {
