@@ -218,8 +218,8 @@ async fn start_member<T: Transport>(
         running.get_or_init(|| (records, node.cluster()));
         if is_new {
             node.joined().await?;
-            // A founder that began as the only voter serves no client before a majority of the initial
-            // members has joined it.
+            // A founder that began as the only voter serves no client before a majority of the
+            // initial members has joined it.
             let initial = settings.create_with.len() + 1;
             let lacks_majority = |status: raft_node::Status| 2 * status.reachable.len() <= initial;
             while node.id() == 1 && node.status().await.is_some_and(lacks_majority) {
