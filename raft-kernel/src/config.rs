@@ -47,6 +47,7 @@ pub struct Config {
     ///
     /// 0 means that you have restored the state machine from the snapshot in storage, if there is
     /// one. The engine does not hand out that snapshot, and continues with the entry after it.
+    /// Return the snapshot's configuration and index in the [`InitialState`](crate::InitialState).
     ///
     /// A state machine that survives restarts must store its index atomically with its state. If
     /// that index is below the stored snapshot's, **even if it is 0**, restore the snapshot first.
@@ -105,8 +106,10 @@ pub struct Config {
     /// Whether a follower forwards proposals to its leader. Otherwise, it drops them.
     ///
     /// A duplicate of a [forwarded proposal](crate::MessageBody::Propose) can commit twice. So turn
-    /// this off, unless the transport never repeats a message, not even after a reconnect, or you
-    /// skip repeated commands and configuration changes when you apply them.
+    /// this off, unless the transport never repeats a message, not even after a reconnect. It may
+    /// also stay on if the state machine skips repeated commands and you propose configuration
+    /// changes only on the leader. A repeated change cannot be skipped, because the engine may
+    /// replay it at a restart.
     pub forward_proposals: bool,
     /// Whether a leader refuses configuration changes that come too early: before the previous
     /// change has been applied, or before a joint configuration has been left. If this is `true`,
@@ -143,10 +146,10 @@ pub enum StorageWrites {
     /// **Writes.** Put every [`AppendWork`](crate::AppendWork) into one queue, unless it
     /// `is_empty`. Even one without data must wait its turn, because its messages may depend on an
     /// earlier write. Send its `messages` and call `appended` only when it and all earlier writes
-    /// are stored, and synced if they have `must_sync`. Make those calls in order. Several writes
-    /// may share an `fsync` if you still keep the order that `AppendWork` gives, and recovery never
-    /// keeps a later write without the earlier ones. Let the same thread store your own snapshots
-    /// and compact the log, between two writes.
+    /// are stored, and synced if they have `must_sync`. Make those calls in order. To save syncs,
+    /// you may merge several writes into one, and store that as `AppendWork` describes. It has
+    /// their last snapshot, the entries that remain after it, and their last hard state. Let the
+    /// same thread store your own snapshots and compact the log, between two writes.
     ///
     /// **Applying.** Put every [`ApplyWork`](crate::ApplyWork) into a second queue, and call
     /// `applied` for each in order, after its configuration changes have taken effect. When a
@@ -254,8 +257,9 @@ pub enum ReadMode {
     /// A read can be stale unless all of the following hold, and the engine cannot check any of
     /// them:
     ///
-    /// - Every node has this mode, the same `election_ticks`, and the same length of a tick. Switch
-    ///   all nodes to `Safe` before you change any of them.
+    /// - Every node has this mode, the same `election_ticks`, and the same length of a tick. To
+    ///   change one of these three, even to switch to `Safe`, stop all nodes before you start any
+    ///   with the new setting.
     /// - All clocks run at the same rate, even while a process or its machine is suspended. The
     ///   engine leaves no margin for drift.
     /// - **Ticks keep up with the clock.** After you receive a message or a read, and before you

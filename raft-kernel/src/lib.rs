@@ -97,9 +97,9 @@
 //! | D3, D4 | recovering the storage after a crash | [`RawNode::new`] |
 //! | D5, D6 | starting the state machine, and the seed | [`Config::applied`], [`Config::seed`] |
 //! | D7 | the steps of a turn | [`Ready`] |
-//! | D8, D9, D13 | the order of writes, and failed writes | [`AppendWork`] |
+//! | D8, D9, D13 | the order of writes, and failed writes | [`AppendWork`], [`ApplyWork`], [`Error::is_fatal`] |
 //! | D10 | applying entries | [`ApplyWork`] |
-//! | D11, D12 | ticks and the transport | [`RawNode::tick`], [`RawNode::step`] |
+//! | D11, D12 | ticks and the transport | [`RawNode::tick`], [`RawNode::step`], [`Ready`], [`Config::forward_proposals`], [`RawNode::transfer_leader`] |
 //! | D14 | lost entries | [`Error::LostEntries`], [`Event::CommitBeyondLog`] |
 //! | D15, D16 | answers to clients | [`Proposed`] |
 //! | D17, D18 | reads and leases | [`RawNode::read_index`], [`ReadMode::Lease`] |

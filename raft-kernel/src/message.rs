@@ -101,9 +101,8 @@ pub enum MessageBody {
     ///
     /// Deliver this message at most once, because the leader appends every copy. A command would
     /// commit twice, and a late copy of a configuration change could bring back a removed voter.
-    /// If the transport can duplicate messages, turn off
-    /// [`forward_proposals`](crate::Config::forward_proposals), or have the state machine recognize
-    /// and skip repeated commands and changes.
+    /// [`forward_proposals`](crate::Config::forward_proposals) says what to do if the transport can
+    /// duplicate messages.
     Propose {
         /// The payloads to append, in this order.
         payloads: Vec<Payload>,

@@ -25,9 +25,9 @@ use crate::{Index, NodeId, Term};
 /// [`apply_conf_change`](crate::RawNode::apply_conf_change) must accept it. A forwarded proposal
 /// has no index, so recognize it by a unique id in its payload.
 ///
-/// It has certainly **failed** if proposing it returned [`Error::ProposalDropped`], or if it was
-/// appended, and the entry that you *apply* at its index fails one of these checks. A change that
-/// you skip because a snapshot covers it has not failed them.
+/// It has certainly **failed** in only two cases. Either proposing it returned
+/// [`Error::ProposalDropped`], or it was appended and the entry that you *apply* at its index fails
+/// one of these checks. Skipping a change because a snapshot covers it is not such a failure.
 ///
 /// In every other case the outcome is **unknown**, and the proposal may still commit: after a
 /// timeout, a change of leader or a restart, when its entry is overwritten in this node's log, and

@@ -94,17 +94,18 @@ impl<S: Storage> RawNode<S> {
     ///   each record before you write the next, a valid record after a damaged one proves such a
     ///   loss.
     /// - Keep the log if it starts right after the stored snapshot, or contains the snapshot's last
-    ///   entry with the same term. If it starts later, entries are lost: replace the node. Any
-    ///   other log was about to be replaced, so discard it. The result must fulfil the invariants
-    ///   of [`Storage`].
+    ///   entry with the same term. If it starts later, entries are lost, so replace the node. If it
+    ///   ends before the snapshot or contradicts it, the crash came while a received snapshot was
+    ///   replacing it, so discard it. The result must fulfil the invariants of [`Storage`].
     /// - Leave the hard state as it is. The engine copes with one that is behind the log or the
     ///   snapshot.
     /// - **Make what you recover durable.** After a process is killed, its unsynced writes are
     ///   still in the operating system's cache, and the node would acknowledge them without asking
-    ///   for a sync. Write what you have read to new files, and rename them into place. Make each
-    ///   durable before the next, in the order that [`AppendWork`] gives. Syncing the old files is
-    ///   not enough after a failed `fsync`, because the next one may succeed without writing
-    ///   anything. The same goes for a state machine that is kept on a disk.
+    ///   for a sync. Write what you have read to new files, sync them, and rename them over the old
+    ///   ones. Make each durable before the next: the snapshot, then the log, then the hard state.
+    ///   Syncing the old files is not enough after a failed `fsync`, because the next one may
+    ///   succeed without writing anything. The same goes for a state machine that is kept on a
+    ///   disk.
     ///
     /// Then start the state machine as [`Config::applied`] describes. Only a node that is created
     /// [`with_events`](RawNode::with_events) can report [`Event::CommitBeyondLog`].
@@ -183,9 +184,13 @@ impl<S: Storage> RawNode<S> {
     /// node a founder, since its disk may have been replaced: that takes an explicit command from
     /// the operator. Otherwise, two clusters can accept writes under one name.
     ///
-    /// A crash can tear or lose the first write. So make the list of founders durable before it,
-    /// and call this at every start of a founder. If the write was incomplete, the node bootstraps
-    /// again. Otherwise, the call returns [`Error::AlreadyBootstrapped`], which you ignore.
+    /// A crash can tear or lose the first write, so first make the list of founders durable in the
+    /// node's own directory. Call this at every start that finds this list. If the write was
+    /// incomplete, the node bootstraps again. Otherwise, the call returns
+    /// [`Error::AlreadyBootstrapped`], which you ignore.
+    ///
+    /// If you found a cluster from a snapshot instead, store a hard state with that snapshot's term
+    /// before the first start.
     ///
     /// # Errors
     /// Returns [`Error::AlreadyBootstrapped`] if the node already has a term, a vote, or entries
@@ -254,10 +259,15 @@ impl<S: Storage> RawNode<S> {
     /// made.
     ///
     /// Keep a removed or demoted voter running until a majority of the new configuration's voters
-    /// have applied the change, and have [made its commit index
-    /// durable](RawNode::apply_conf_change). With a joint configuration, that is the change that
-    /// leaves it. Otherwise, they may still need its vote, and can never elect a leader. A node
-    /// that has [lost entries](Error::LostEntries) must stay off even so.
+    /// have applied the change, and have made its commit index
+    /// [durable](RawNode::apply_conf_change). With a joint configuration, they must also have
+    /// applied the change that leaves it. Otherwise, they may still need its vote, and can never
+    /// elect a leader.
+    ///
+    /// A node that has [lost entries](Error::LostEntries) must stay off even so. If the others have
+    /// no majority without it, wait for a voter that can return with its storage. Only if none can,
+    /// switch off all old members for good and start a new cluster from a survivor or a backup,
+    /// which may lack acknowledged writes.
     ///
     /// # Errors
     /// Returns [`Error::ProposalDropped`] with the reason and the change.

@@ -90,8 +90,8 @@ fn move_all(messages: &mut Vec<Message>, outbox: &mut Vec<Message>) {
 /// One `fsync` at the end keeps no order, and a commit index that survives without its entries
 /// makes the node apply the old entries in their place.
 ///
-/// 1. The snapshot, and then the removal of the old log: all at once, or newest entry first with
-///    each removal durable before the next.
+/// 1. The snapshot. Once it is durable, remove the old log. Do that in one atomic step, or go from
+///    the newest entry to the oldest and make each removal durable before the next.
 /// 2. The removal of the entries that are being replaced; see [`entries`](AppendWork::entries).
 /// 3. The new entries. A crash may cut them short, but [recovery](crate::RawNode::new) must leave
 ///    no gap.
@@ -107,11 +107,12 @@ fn move_all(messages: &mut Vec<Message>, outbox: &mut Vec<Message>) {
 /// # Failed writes
 /// If any write, sync, rename or removal in the storage fails, stop the node, even during a
 /// compaction or a recovery. Do not retry the operation. Do not send the messages that waited for
-/// it, or acknowledge it or any later write. Only a snapshot of your own may fail without stopping
-/// the node, and only if it has not yet touched any file that recovery reads.
+/// it, or acknowledge it or any later write. The node may start again once all its threads have
+/// ended, but only from what is on the disk, and after [recovery](crate::RawNode::new).
 ///
-/// The node may start again once all its threads have ended, but only from what is on the disk, and
-/// after [recovery](crate::RawNode::new).
+/// There is one exception. If writing a snapshot of your own fails before it has touched any file
+/// that recovery reads, the node may go on. Discard no entries, and write the next snapshot to a
+/// new file.
 #[derive(Debug)]
 #[must_use = "persist the data, and then acknowledge it"]
 pub struct AppendWork {
@@ -128,8 +129,8 @@ pub struct AppendWork {
     /// If the log already has an entry at the first new index, remove that entry and *all* later
     /// ones. Do so atomically with the write of the new entries, or make the removal durable first:
     /// an old entry must never survive behind newer ones. A crash during the removal must leave no
-    /// gap. In an append-only file, it is enough that recovery lets each record replace everything
-    /// from its index on.
+    /// gap. In an append-only file, you need not remove anything, provided that recovery treats
+    /// each record as replacing all entries from its index on.
     pub entries: Entries,
     /// The hard state, if it has changed.
     pub hard_state: Option<HardState>,

@@ -112,10 +112,11 @@ impl ConfState {
 /// that you have applied. It has that entry's index and term, and the configuration as of that
 /// entry. Never let it replace a newer snapshot, which may have arrived while you were taking it.
 ///
-/// Make it durable before you discard any entry, and store the term of the last entry that you
-/// discard. A crash must leave no gap, so discard them all at once, or oldest first with each
-/// removal durable before the next. Keep enough entries for a follower to catch up after it has
-/// received a snapshot.
+/// Make it durable before you discard any entry, and discard only entries that it covers. The term
+/// of the last of those, and the latest hard state, must be durable in a file that stays. A crash
+/// must leave no gap, so discard the entries in one atomic step, or go from the oldest to the
+/// newest and make each removal durable before the next. Keep enough entries for a follower to
+/// catch up after it has received a snapshot.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 pub struct Snapshot {
