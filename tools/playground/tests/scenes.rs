@@ -113,6 +113,9 @@ fn facts(state: &Value) -> Vec<String> {
         let [text, answer] = ["text", "answer"].map(|name| word(&request[name]));
         facts.push(format!("{text}: {answer}"));
     }
+    for sentence in list(state, "told") {
+        facts.push(format!("told: {}", word(&sentence["text"])));
+    }
     facts
 }
 

@@ -39,6 +39,8 @@ struct KnownNode {
     term: Term,
     /// The index and the term of the last entry in the log.
     last: (Index, Term),
+    /// Whether the node's disk has lost entries since the node went down.
+    has_lost_entries: bool,
     /// The votes that the node has been granted since it last became a candidate.
     votes: u64,
 }
@@ -69,6 +71,7 @@ impl World<'_> {
             role: (server.node.as_ref()).map_or(Role::Follower, raft_kernel::RawNode::role),
             term: server.disk.promises().term,
             last: (last, server.disk.written.term(last).unwrap_or(0)),
+            has_lost_entries: false,
             votes: 0,
         }
     }
@@ -132,10 +135,12 @@ impl World<'_> {
                     Some(candidate) => format!("its vote for n{candidate}"),
                     None => "no vote".to_owned(),
                 };
-                let text = format!(
-                    "n{id} restarts in term {}, with its log and {vote}.",
-                    now.term
-                );
+                let kept = if std::mem::take(&mut before.has_lost_entries) {
+                    format!("{vote} and a shorter log")
+                } else {
+                    format!("its log and {vote}")
+                };
+                let text = format!("n{id} restarts in term {}, with {kept}.", now.term);
                 told.push((Some(id), text));
                 // Every node starts as a follower, so this role needs no explanation.
                 before.role = Role::Follower;
@@ -160,6 +165,7 @@ impl World<'_> {
                 let text = if self.servers[place(id)].node.is_some() {
                     format!("n{id} deletes the entries that conflict with the leader's log.")
                 } else {
+                    known.has_lost_entries = true;
                     format!("n{id}'s disk has lost the end of the log.")
                 };
                 told.push((Some(id), text));
