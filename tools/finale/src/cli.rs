@@ -10,8 +10,9 @@ use toolkit::failure::Failure;
 use toolkit::root::find_root;
 
 pub(crate) const HELP: &str = "\
-Runs three nodes of your program from chapter 11, and four clients. You kill,
-pause and restart the nodes, and every answer to a client is checked.
+Runs three nodes of your program from page 11b or later, and four clients. You
+kill, pause and restart the nodes, and every answer to a client is checked.
+Once the program has `remove`, from page 11d, you can also let the leader leave.
 
 Usage: cargo finale [CRATE] [--rounds N] [--timeout SECONDS]
 
@@ -31,7 +32,7 @@ Exit codes:
   130  interrupted";
 
 pub(crate) const GET_OURS: &str = "\
-The finale needs the program as it is after page 11d. To play with ours, run:
+The finale needs the program from page 11b or later. To play with ours, run:
 
     cargo start 11e mine/finale
     cargo finale mine/finale";

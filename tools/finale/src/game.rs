@@ -9,6 +9,7 @@ use toolkit::failure::Failure;
 
 use crate::clients::Client;
 use crate::ledger::Ledger;
+use crate::stage::Stage;
 use crate::stop::{Result, Stop};
 use crate::timeline::Timeline;
 
@@ -19,6 +20,7 @@ const GRACE: Duration = Duration::from_millis(200);
 
 pub(crate) struct Game<'a> {
     pub(crate) program: &'a Program,
+    pub(crate) stage: Stage,
     pub(crate) cluster: Cluster<'a>,
     pub(crate) ledger: Ledger,
     pub(crate) timeline: Timeline,
@@ -40,9 +42,10 @@ pub(crate) struct Game<'a> {
 }
 
 impl<'a> Game<'a> {
-    pub(crate) fn new(program: &'a Program, timeout: Duration) -> Self {
+    pub(crate) fn new(program: &'a Program, stage: Stage, timeout: Duration) -> Self {
         Self {
             program,
+            stage,
             cluster: Cluster::new(program),
             ledger: Ledger::default(),
             timeline: Timeline::new(),
@@ -183,8 +186,11 @@ impl<'a> Game<'a> {
         for client in self.clients.iter().filter(|it| !it.describe().is_empty()) {
             let _ = write!(text, "\n    client {}: {}", client.name, client.describe());
         }
-        text + "\n\n`cargo exercise test 11` may name the cause.\n\
-                If this computer is very busy, allow more time with --timeout."
+        format!(
+            "{text}\n\n{} may name the cause.\n\
+             If this computer is very busy, allow more time with --timeout.",
+            self.stage.checks()
+        )
     }
 
     pub(crate) fn kill(&mut self, id: usize) {

@@ -10,21 +10,20 @@ mod ledger;
 mod play;
 mod rounds;
 mod screen;
+mod stage;
 mod stop;
 mod timeline;
 
-use std::path::Path;
-use std::process::{Command, ExitCode};
-use std::time::Duration;
+use std::process::ExitCode;
 use std::{env, fs};
 
 use testbed::Program;
 use toolkit::failure::Failure;
-use toolkit::process::{self, Patience};
-use toolkit::say;
+use toolkit::{process, say};
 
 use cli::Options;
 use game::Game;
+use stage::Stage;
 use stop::{Result, Stop};
 
 fn main() -> ExitCode {
@@ -47,9 +46,9 @@ fn run(options: &Options) -> Result<ExitCode> {
     } else {
         (path, env::temp_dir())
     };
-    check_commands(&executable, options.timeout)?;
+    let stage = Stage::detect(&executable, options.timeout)?;
     let program = Program::new(&executable, &parent)?;
-    let mut game = Game::new(&program, options.timeout);
+    let mut game = Game::new(&program, stage, options.timeout);
     say!("Starting three nodes of your program, and four clients.");
     let result = game.found().and_then(|()| match options.rounds {
         Some(rounds) => rounds::run(&mut game, rounds),
@@ -73,31 +72,4 @@ fn run(options: &Options) -> Result<ExitCode> {
         say!("\nThe nodes' files and output are in {shown}");
     }
     Ok(code)
-}
-
-/// Recognises a crate from an earlier page, before it fails in a less obvious way.
-fn check_commands(executable: &Path, limit: Duration) -> Result<()> {
-    let patience = Patience {
-        limit: Some(limit),
-        remark: None,
-    };
-    let ended = process::run(Command::new(executable).arg("--help"), patience)?;
-    let commands = [
-        "bootstrap",
-        "join",
-        "propose",
-        "status",
-        "restart",
-        "remove",
-    ];
-    let problem = match commands.iter().find(|it| !ended.stdout.contains(**it)) {
-        _ if ended.status.is_none() => "does not finish".to_owned(),
-        Some(command) => format!("does not list the command `{command}`"),
-        None => return Ok(()),
-    };
-    let stderr: String = ended.stderr.split_inclusive('\n').take(6).collect();
-    Err(Stop::error(format!(
-        "your program's `--help` {problem}.\n{stderr}{}",
-        cli::GET_OURS
-    )))
 }

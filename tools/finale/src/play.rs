@@ -11,6 +11,7 @@ use toolkit::say;
 
 use crate::game::{Game, NODES};
 use crate::screen::Screen;
+use crate::stage::Stage;
 use crate::stop::Result;
 
 /// Slow enough for the numbers on the screen to be read.
@@ -19,6 +20,7 @@ const FRAME: Duration = Duration::from_millis(50);
 /// Large enough to stand out from the clients' ones.
 const YOUR_NUMBER: u64 = 1000;
 const NO_LEADER: &str = "there is no leader at the moment";
+const NO_REMOVE: &str = "no node can leave yet: your program gets `remove` on page 11d";
 
 pub(crate) fn run(game: &mut Game<'_>) -> Result<()> {
     game.pace = Some(PACE);
@@ -89,6 +91,7 @@ impl Player<'_, '_> {
         let game = &mut *self.game;
         match (key, game.leader()) {
             ('p', _) => self.propose()?,
+            ('l', _) if game.stage == Stage::WithoutRemove => game.timeline.note(NO_REMOVE),
             ('k' | 'l', None) => game.timeline.note(NO_LEADER),
             ('k', Some(leader)) => game.kill(leader),
             ('l', Some(leader)) => self.remove(leader)?,

@@ -13,7 +13,9 @@ use crossterm::{execute, queue};
 use testbed::{Node, State};
 
 use crate::game::Game;
+use crate::stage::Stage;
 
+const LEAVE: (&str, &str) = ("l", "the leader leaves");
 const KEYS: [[(&str, &str); 4]; 2] = [
     [
         ("p", "propose 1000"),
@@ -24,7 +26,7 @@ const KEYS: [[(&str, &str); 4]; 2] = [
     [
         ("c", "clients off, on"),
         ("a", "kill all"),
-        ("l", "the leader leaves"),
+        LEAVE,
         ("q", "quit"),
     ],
 ];
@@ -117,7 +119,7 @@ fn layout(game: &Game<'_>, columns: usize, rows: usize) -> Vec<String> {
     lines.extend(recent.iter().map(|event| shorten(event, width)));
     lines.resize(bottom, String::new());
     lines.push(rule);
-    lines.extend(KEYS.map(key_row));
+    lines.extend(KEYS.map(|keys| key_row(keys, game.stage)));
     lines
 }
 
@@ -182,8 +184,9 @@ fn situation(game: &Game<'_>) -> String {
     }
 }
 
-fn key_row(keys: [(&str, &str); 4]) -> String {
-    let cells = keys.into_iter().zip([19, 19, 23, 8]);
+fn key_row(keys: [(&str, &str); 4], stage: Stage) -> String {
+    let is_offered = |key: &(&str, &str)| *key != LEAVE || stage == Stage::Complete;
+    let cells = keys.into_iter().filter(is_offered).zip([19, 19, 23, 8]);
     let cells = cells
         .map(|((key, meaning), width)| format!("{} {meaning:1$}", key.bold(), width - key.len()));
     cells.collect::<Vec<_>>().concat()

@@ -14,21 +14,31 @@ use tempfile::TempDir;
 
 const FINALE: &str = env!("CARGO_BIN_EXE_finale");
 
-static SMALL: LazyLock<PathBuf> = LazyLock::new(|| {
+static SMALL: LazyLock<PathBuf> = LazyLock::new(|| build("."));
+static AFTER_11B: LazyLock<PathBuf> = LazyLock::new(|| build("sittings/11b"));
+static AFTER_11C: LazyLock<PathBuf> = LazyLock::new(|| build("sittings/11c"));
+
+/// Compiles the crate in `folder`, which is relative to chapter 11's.
+fn build(folder: &str) -> PathBuf {
     let chapter =
         Path::new(env!("CARGO_MANIFEST_DIR")).join("../../chapters/11-persistence-shutdown");
-    testbed::build(&chapter).unwrap()
-});
+    testbed::build(&chapter.join(folder)).unwrap()
+}
 
 /// A folder with the script `small`. The command line of each of its processes names the folder.
 struct Reader(TempDir);
 
 impl Reader {
-    /// `cases` are arms of a `case` on the command. They run before the program, which is `$real`.
+    /// Wraps the chapter's finished program.
     fn new(cases: &str) -> Self {
+        Self::wrapping(&SMALL, cases)
+    }
+
+    /// `cases` are arms of a `case` on the command. They run before the program, which is `$real`.
+    fn wrapping(program: &Path, cases: &str) -> Self {
         let folder = TempDir::with_prefix("my crate ").unwrap();
         let real = folder.path().join("real");
-        std::os::unix::fs::symlink(&*SMALL, &real).unwrap();
+        std::os::unix::fs::symlink(program, &real).unwrap();
         let real = real.display();
         let script =
             format!("#!/bin/sh\nreal='{real}'\ncase $1 in {cases} esac\nexec \"$real\" \"$@\"");
@@ -110,9 +120,13 @@ impl Terminal {
         self.wait_for(expected, 1);
     }
 
+    fn contents(&self) -> String {
+        self.parser.lock().unwrap().screen().contents()
+    }
+
     fn wait_for(&self, expected: &str, times: usize) {
         eventually(|| {
-            let text = self.parser.lock().unwrap().screen().contents();
+            let text = self.contents();
             let is_there = text.matches(expected).count() >= times;
             is_there
                 .then_some(())
@@ -136,6 +150,12 @@ fn the_books_program_survives_every_kind_of_round_and_leaves_nothing() {
         &["round 4: pause", "No promise was broken"],
     );
     assert_eq!(reader.kept(), None);
+}
+
+#[test]
+fn the_program_of_11b_survives_every_kind_of_round() {
+    let reader = Reader::wrapping(&AFTER_11B, "");
+    reader.expect("small --rounds 4", 0, &["No promise was broken"]);
 }
 
 /// Every restart goes back to the files as they were before the first proposal.
@@ -187,9 +207,12 @@ fn a_program_that_exits_or_prints_something_else_is_quoted() {
 }
 
 #[test]
-fn a_hang_gives_no_verdict() {
-    let reader = Reader::new("bootstrap) sleep 600 ;;");
-    reader.expect("small --timeout 5", 3, &["waited 5 s in vain for node 1"]);
+fn a_hang_gives_no_verdict_and_names_the_checks_for_that_program() {
+    for (program, checks) in [(&SMALL, "test 11`"), (&AFTER_11B, "test 11b`")] {
+        let reader = Reader::wrapping(program, "bootstrap) sleep 600 ;;");
+        let words = ["waited 5 s in vain for node 1", checks];
+        reader.expect("small --timeout 5", 3, &words);
+    }
 }
 
 #[test]
@@ -237,6 +260,7 @@ fn every_key_works_in_a_terminal_of_80_by_24() {
     let terminal = Terminal::open(&reader);
     terminal.press("p", "you hear: the sum is 1");
     terminal.press("c", "the clients stop");
+    terminal.wait_for("l the leader leaves", 1);
     terminal.press("l", "removed");
     terminal.wait_for(" [2, 3] ", 2);
     terminal.press("r", "node 1 is admitted");
@@ -248,6 +272,25 @@ fn every_key_works_in_a_terminal_of_80_by_24() {
     terminal.press("q", "No promise was broken");
     terminal.expect_exit(0);
     reader.expect_no_process();
+}
+
+#[test]
+fn a_program_without_remove_is_played_with_every_key_but_l() {
+    for program in [&AFTER_11B, &AFTER_11C] {
+        let reader = Reader::wrapping(program, "");
+        let terminal = Terminal::open(&reader);
+        assert!(!terminal.contents().contains("the leader leaves"));
+        terminal.press("p", "you hear: the sum is 1");
+        terminal.press("l", "gets `remove` on page 11d");
+        terminal.press("r", "nothing to restart");
+        terminal.press("k", "killed");
+        terminal.press("123", "Voters running: 0 of 3");
+        terminal.press("a", "Press r.");
+        terminal.press("lr", ", found 1");
+        terminal.press("q", "No promise was broken");
+        terminal.expect_exit(0);
+        reader.expect_no_process();
+    }
 }
 
 #[test]
