@@ -48,7 +48,12 @@ fn the_chart_shows_the_runs() -> Result<()> {
         let run = |seed| World::with_timeout(&cities, timeout, seed)?.failover();
         let mut times = (0..100).map(run).collect::<Result<Vec<_>>>()?;
         times.sort_unstable();
-        measured.push(format!("{timeout},{},{}", times[50], times[99]));
+        if timeout == 200 {
+            // This row would flatten the curves, so only the chart's note reports it.
+            assert_eq!(times[0], 30_000, "a cluster has recovered");
+        } else {
+            measured.push(format!("{timeout},{},{}", times[50], times[99]));
+        }
     }
     assert_eq!(shown, measured, "update book/data/08-failover.csv");
     Ok(())
