@@ -4,6 +4,7 @@
 import assert from 'node:assert/strict';
 import { pathToFileURL } from 'node:url';
 import { accessibilityFaults } from './accessibility.mjs';
+import * as forks from './forks.mjs';
 import { settled } from './in-page.mjs';
 import * as sidebar from './sidebar.mjs';
 import { PATIENCE, close } from '../views.mjs';
@@ -128,7 +129,7 @@ export function jobs(folder, address, found) {
         ['contents and printer', contentsAndPrinter, address],
         ['blocked storage', withBroken(blockStorage), address],
         ['full storage', withBroken(fillStorage), address],
-        ...sidebar.CHECKS.map(([name, check, options]) => [name, check, address, options]),
+        ...[...sidebar.CHECKS, ...forks.CHECKS].map(([name, check, options]) => [name, check, address, options]),
     ].map(([name, check, site, options]) => async ({ browser }) => {
         const context = await browser.newContext({ viewport: PHONE, reducedMotion: 'reduce', ...options });
         context.setDefaultTimeout(PATIENCE);

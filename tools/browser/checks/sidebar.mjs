@@ -67,7 +67,7 @@ async function numbersHaveAColumn(page, site) {
     await openSidebar(page, `${site}set-up.html`);
     const starts = await page.locator('.toc > [open] > ol > li > a').evaluateAll((links) => links.map((link) => {
         const title = new Range();
-        title.selectNode(link.lastChild);
+        title.selectNode([...link.childNodes].find((it) => it instanceof Text));
         return title.getBoundingClientRect().left;
     }));
     assert.equal(new Set(starts).size, 1, "the chapters' titles are not aligned");

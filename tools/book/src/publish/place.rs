@@ -1,4 +1,4 @@
-//! Tells the reader where a page is in the book, and which pages come before and after it.
+//! Tells the reader where a page is in the book, and whether it is optional.
 //!
 //! All of it follows from SUMMARY.md. `book/theme/place.css` shows it.
 
@@ -8,44 +8,32 @@ use std::sync::LazyLock;
 use regex::{Captures, Regex};
 
 use super::page::pattern;
-use super::xml;
+use super::{foot, xml};
 use crate::summary::Entry;
 
 /// The link to where the reader left off. It is hidden until `place.js` gives it an address.
 const RESUME: &str = "<a class=\"resume\"><small>Continue where you left off</small> \
     <span></span></a><div class=\"right-buttons\">";
 
-/// Adds the position and the neighbours' titles to the page at `path`.
+/// Adds the position and the links at the foot to the page at `path`.
 pub(super) fn show(page: &str, path: &Path, contents: &[Entry]) -> String {
     static TITLE: LazyLock<Regex> = LazyLock::new(|| pattern(r"(?s)<main>.*?<h1\b"));
-    static ARROW: LazyLock<Regex> = LazyLock::new(|| {
-        pattern(
-            r#"(?s)(class="mobile-nav-chapters (previous|next)")[^>]*?( aria-keyshortcuts="\w+">).*?</a>"#,
-        )
-    });
     let is_front = path == Path::new("index.html");
     let is_this = |entry: &Entry| is_front || entry.path.with_extension("html") == path;
     let Some(index) = contents.iter().position(is_this) else {
         return page.to_owned();
     };
-    let page = ARROW.replace_all(page, |found: &Captures<'_>| {
-        let (word, neighbour) = match &found[2] {
-            "next" => ("Next", contents.get(index + 1)),
-            _ => ("Previous", contents[..index].last()),
-        };
-        let title = neighbour.map_or(String::new(), |it| xml::escape(&it.title));
-        format!(
-            "{}{}<small>{word}</small> {title}</a>",
-            &found[1], &found[3]
-        )
-    });
+    let page = foot::link(page, contents, index);
+    let optional = contents[index].is_optional.then(|| "Optional".to_owned());
+    let pieces = optional.into_iter().chain(position(contents, index));
+    let place = pieces.collect::<Vec<_>>().join(" · ");
     // An attribute, because the lecture makes a step of each element in `main`, and takes the
     // heading's text for the page's title.
     let page = TITLE.replace(&page, |found: &Captures<'_>| {
-        match position(contents, index) {
-            Some(position) => format!("{} data-place=\"{}\"", &found[0], xml::escape(&position)),
-            None => found[0].to_owned(),
+        if place.is_empty() {
+            return found[0].to_owned();
         }
+        format!("{} data-place=\"{}\"", &found[0], xml::escape(&place))
     });
     if is_front {
         return page.replacen("<div class=\"right-buttons\">", RESUME, 1);
@@ -71,9 +59,9 @@ fn position(contents: &[Entry], index: usize) -> Option<String> {
         (others > 0 && before + others > 1)
             .then(|| format!("{} of {}", before + 1, before + others))
     };
-    if let Some(number) = chapter(entry) {
-        let last = contents.iter().filter_map(chapter).max()?;
-        let page = among(&|it| chapter(it) == Some(number));
+    if let Some(number) = entry.chapter() {
+        let last = contents.iter().filter_map(Entry::chapter).max()?;
+        let page = among(&|it| it.chapter() == Some(number));
         let page = page.map_or(String::new(), |it| format!(" · page {it}"));
         return Some(format!("Chapter {number} of {last}{page}"));
     }
@@ -86,10 +74,4 @@ fn position(contents: &[Entry], index: usize) -> Option<String> {
             let above = contents[..index].iter().rfind(|it| !it.is_nested)?;
             entry.is_nested.then(|| above.title.clone())
         })
-}
-
-/// The chapter of a page with a title such as "07 · …" or "10b · …".
-fn chapter(entry: &Entry) -> Option<u32> {
-    let (label, _) = entry.title.split_once(" · ")?;
-    label.trim_end_matches(char::is_lowercase).parse().ok()
 }

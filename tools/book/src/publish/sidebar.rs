@@ -11,6 +11,7 @@ use regex::{Captures, Regex};
 
 use super::description;
 use super::page::{pattern, without_tags};
+use crate::summary::OPTIONAL;
 
 /// The table of contents. Its titles and addresses are HTML.
 pub(super) struct Sidebar {
@@ -116,8 +117,12 @@ impl Viewpoint<'_> {
 
     fn link(&self, link: &Link) -> String {
         static NUMBER: LazyLock<Regex> = LazyLock::new(|| pattern(r"^((?:\w+ )?\d+[a-z]?) · "));
-        // The dot stays in the text, which place.js takes for the page's title.
+        // The dot and the parentheses stay in the text, which place.js takes for the page's title.
         let title = NUMBER.replace(&link.title, "<b>$1<i hidden> ·</i></b> ");
+        let title = match title.strip_suffix(OPTIONAL) {
+            Some(title) => format!("{title} <small><i hidden>(</i>optional<i hidden>)</i></small>"),
+            None => title.into_owned(),
+        };
         let href = format!("{}{}", self.path_to_root, link.address);
         if link.address == self.address {
             format!("<a href=\"{href}\" aria-current=\"page\">{title}</a>") + &self.sections
@@ -126,8 +131,9 @@ impl Viewpoint<'_> {
         }
     }
 
-    /// Nested pages are optional, so they start folded. The exceptions are the course's stages,
-    /// which are required reading, and pages without which their list would have a single entry.
+    /// Nested pages are there to be looked up, so they start folded. The exceptions are the
+    /// course's stages, which are required reading, and pages without which their list would have a
+    /// single entry.
     fn nested(&self, link: &Link, siblings: &[Link]) -> String {
         if link.nested.is_empty() {
             return String::new();

@@ -1,6 +1,8 @@
-//! A page says where it is in the book, and names its neighbours.
+//! A page says where it is in the book, whether it is optional, and where to go from there.
 
 use std::fmt::Write;
+
+use regex::Regex;
 
 use crate::fixture::Book;
 
@@ -53,6 +55,89 @@ fn the_links_to_the_neighbours_have_their_titles() {
         "href=\"../tour/votes.html\" class=\"nav-chapters next\"",
     ] {
         assert!(html.contains(link), "{link} is missing in\n{html}");
+    }
+}
+
+const FORKS: &str = "[Page](page.md)\n\n# Build, Part I\n\n\
+    - [01a · A](a.md)\n- [01b · B (optional)](b.md)\n- [02a · C (optional)](c.md)\n\
+    - [02b · D (optional)](deep/d.md)\n- [03 · E](e.md)\n- [04 · F](f.md)\n\n\
+    # Build, Part II\n\n- [Other](other.md)\n";
+
+fn with_forks() -> Book {
+    let book = Book::new();
+    book.write("book/src/SUMMARY.md", FORKS);
+    for name in ["page", "a", "f", "deep/d", "other"] {
+        book.write(&format!("book/src/{name}.md"), "# Title\n");
+    }
+    book.write("book/src/b.md", "# B\n\n**This page is optional.**\n");
+    book.write("book/src/c.md", "# C\n\n**This chapter is optional.**\n");
+    book.write("book/src/e.md", "# E\n\n## Two ways {#fork}\n");
+    book
+}
+
+#[test]
+fn the_foot_of_a_page_offers_both_ways_at_a_fork() {
+    let book = with_forks();
+    book.run(&["build"]).assert_success();
+    let card = Regex::new(r#"href="([^"]*)" class="mobile-nav-chapters ([\w-]+)".*?<small>(.*?)<"#)
+        .expect("a constant pattern");
+    for (name, expected) in [
+        (
+            "a",
+            "Next e.html | Or take an optional page first b.html | Previous page.html",
+        ),
+        (
+            "b",
+            "Next e.html | Or take an optional page first c.html | Previous a.html",
+        ),
+        (
+            "c",
+            "Next, also optional deep/d.html | Or skip the optional pages e.html | Previous b.html",
+        ),
+        ("deep/d", "Previous ../c.html | Next ../e.html"),
+        (
+            "e",
+            "Next in Part I f.html | Or go to Part II other.html | Previous a.html",
+        ),
+        ("other", "Previous f.html"),
+    ] {
+        let html = book.read(&format!("target/book/{name}.html"));
+        let mut cards = Vec::new();
+        for (_, [href, class, label]) in card.captures_iter(&html).map(|it| it.extract()) {
+            cards.push(format!("{label} {href}"));
+            let arrow = format!("href=\"{href}\" class=\"nav-chapters {class}\"");
+            assert_eq!(
+                html.contains(&arrow),
+                class != "other-way",
+                "{name}: {arrow}"
+            );
+        }
+        assert_eq!(cards.join(" | "), expected, "{name}");
+    }
+}
+
+#[test]
+fn an_optional_page_is_marked_above_its_heading_and_in_the_sidebar() {
+    let book = with_forks();
+    book.run(&["build"]).assert_success();
+    let html = book.read("target/book/b.html");
+    assert!(html.contains("data-place=\"Optional · Chapter 1 of 4 · page 2 of 2\""));
+    assert_eq!(html.matches("<small><i hidden>(</i>optional").count(), 3);
+    assert!(
+        book.read("target/book/a.html")
+            .contains("data-place=\"Chapter 1")
+    );
+}
+
+#[test]
+fn a_page_cannot_call_itself_or_its_chapter_optional_unless_the_summary_does() {
+    for (title, line) in [("01b · B", 6), ("02b · D", 8)] {
+        let book = with_forks();
+        let summary = FORKS.replace(&format!("{title} (optional)"), title);
+        book.write("book/src/SUMMARY.md", &summary);
+        let message = format!("the text calls \"{title}\" optional, but SUMMARY.md does not");
+        book.run(&["build"])
+            .finds(&format!("book/src/SUMMARY.md:{line}"), &message);
     }
 }
 
