@@ -12,6 +12,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 
 use super::still::{self, Mark};
+use crate::publish::quotes;
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -162,7 +163,7 @@ fn parse(text: &str) -> Result<(BTreeMap<String, Cluster>, Vec<Step>), String> {
             off: written.off,
             hides: written.hides.unwrap_or_else(|| hides.clone()),
             marks: written.marks,
-            says: written.says,
+            says: quotes::in_text(&written.says),
         });
     }
     Ok((file.clusters, steps))

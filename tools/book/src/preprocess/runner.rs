@@ -7,6 +7,7 @@
 use super::listing::escape;
 use crate::finding::Problem;
 use crate::playground::Files;
+use crate::publish::quotes;
 
 /// Returns the HTML that replaces the directive.
 pub(super) fn expand(argument: &str, files: Option<&Files>) -> Result<String, Problem> {
@@ -16,7 +17,8 @@ pub(super) fn expand(argument: &str, files: Option<&Files>) -> Result<String, Pr
         let fix = "after the id, write each on its own line, as QUESTION => ANSWER";
         Problem::new("the story needs questions with answers", fix)
     })?;
-    let [id, questions] = [id, questions].map(|it| escape(it.trim()).replace('"', "&quot;"));
+    let questions = quotes::in_text(questions);
+    let [id, questions] = [id, &questions].map(|it| escape(it.trim()).replace('"', "&quot;"));
     Ok(files.map_or_else(String::new, |files| {
         format!(
             "<div class=\"runner\" data-story=\"{id}\" data-files=\"{}/\" data-questions=\"{questions}\"></div>\n",

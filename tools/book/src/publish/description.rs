@@ -8,6 +8,8 @@ use html5ever::tokenizer::{
     BufferQueue, Tag, TagKind, Token, TokenSink, TokenSinkResult, Tokenizer, TokenizerOpts,
 };
 
+use super::quotes;
+
 /// The maximum length. Search engines may show only the beginning of a longer description.
 const MAX_CHARACTERS: usize = 160;
 
@@ -22,7 +24,7 @@ pub(super) fn main_of(html: &str) -> Option<&str> {
 /// figure.
 pub(super) fn of(main: &str) -> Option<String> {
     let input = BufferQueue::default();
-    input.push_back(StrTendril::from(main));
+    input.push_back(StrTendril::from(quotes::in_html(main)));
     let tokenizer = Tokenizer::new(Opening::default(), TokenizerOpts::default());
     let _ = tokenizer.feed(&input);
     tokenizer.end();

@@ -9,10 +9,12 @@
 mod address;
 mod description;
 mod epub;
+mod foot;
 mod highlighter;
 mod listings;
 mod page;
 mod place;
+pub(crate) mod quotes;
 mod sidebar;
 mod sitemap;
 mod storage;
@@ -122,7 +124,7 @@ fn amend_pages(book: &Book<'_>) -> Result<Vec<Problem>> {
         let text = book.read(&path)?;
         let (amended, missing_places) = page::amend(&text, &path, &kind, &context);
         problems.extend(missing_places);
-        book.write(&path, amended)?;
+        book.write(&path, quotes::in_html(&amended))?;
     }
     Ok(problems)
 }

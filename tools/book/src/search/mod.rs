@@ -17,6 +17,7 @@ use serde::Deserialize;
 use serde_json::json;
 use walkdir::WalkDir;
 
+use crate::publish::quotes;
 use crate::site::RenderedPage;
 
 const SETTINGS: &str = "book/data/search.toml";
@@ -84,10 +85,11 @@ fn index(site: &Path, pages: &[RenderedPage], settings: &Settings) -> Result<ser
             html = passages::name_rows(&html);
             fs::write(&file, &html).with_context(|| format!("cannot write {path}"))?;
         }
-        for passage in passages::of(&html) {
+        for passage in passages::of(&quotes::in_html(&html)) {
             addresses.push(format!("{path}#{}", passage.id));
+            let above = quotes::in_text(&parents.join(" » "));
             all.push(json!({
-                "breadcrumbs": escape(&format!("{} » {}", parents.join(" » "), passage.title)),
+                "breadcrumbs": escape(&format!("{above} » {}", passage.title)),
                 "title": passage.title,
                 "body": passage.body,
                 "weight": settings.weight_of(&path),

@@ -192,6 +192,34 @@ fn an_answer_is_folded_on_the_page_and_open_in_the_epub() {
 }
 
 #[test]
+fn prose_has_typographic_quotes_everywhere_and_code_has_none() {
+    let book = Book::with_page(
+        "# Page\n\n\"`Node`'s\" --join `'a'`.\n\n## It's\n\n<aside>Don't</aside>\n\n\
+         ```sh\necho 'a'\n```\n",
+    );
+    let settings = book.read("book.toml") + "[output.html]\nsmart-punctuation = false\n";
+    book.write("book.toml", &settings);
+    book.write("book/src/SUMMARY.md", "- [Ada's](page.md)\n");
+    std::fs::remove_file(book.path("book/src/other.md")).expect("the other page");
+    book.run(&["build"]).assert_success();
+    let html = book.read("target/book/page.html");
+    for page in [&html, &file(&book, "OEBPS/page.xhtml")] {
+        for part in [
+            "<title>Ada’s",
+            "“<code>Node</code>’s” --join <code>'a'</code>.",
+            "<h2 id=\"its\">",
+            "<aside>Don’t</aside>",
+            "echo 'a'",
+        ] {
+            assert!(page.contains(part), "{part} is missing in\n{page}");
+        }
+    }
+    assert!(html.contains("content=\"“Node’s” --join 'a'.\""), "{html}");
+    assert!(!html.contains("Ada's"), "{html}");
+    assert!(file(&book, "OEBPS/nav.xhtml").contains("Ada’s"));
+}
+
+#[test]
 fn the_epub_has_the_pages_in_their_order_with_links_among_them() {
     let book = Book::with_page("# Page\n\n[other](part/deep.md#there)\n\n[all](print.html)\n");
     book.write(

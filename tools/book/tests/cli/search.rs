@@ -50,6 +50,12 @@ fn a_message_in_a_block_of_plain_text_is_indexed() {
 }
 
 #[test]
+fn a_preview_has_the_quotes_of_its_page() {
+    let page = "<p>It's \"so\": <code>'a'</code>.</p>\n";
+    assert_eq!(body_of(page), "It’s “so”: 'a'.");
+}
+
+#[test]
 fn notes_labels_and_translations_are_left_out_but_captions_are_not() {
     let page = r#"<aside class="notes first">Pause<br>here.</aside>
 <figure class="drawing step"><svg viewBox="0 0 9 9"><path d=""/><text>n1</text></svg><figcaption>A vote.</figcaption></figure>

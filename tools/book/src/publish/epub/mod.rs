@@ -30,7 +30,7 @@ use zip::write::SimpleFileOptions;
 use zip::{CompressionMethod, ZipWriter};
 
 use super::page::{pattern, title_boxes};
-use super::{Book, description, listings};
+use super::{Book, description, listings, quotes};
 use crate::finding::{Finding, Problem};
 use package::Item;
 use style::Style;
@@ -72,7 +72,7 @@ pub(super) fn write(book: &Book<'_>) -> Result<Vec<Finding>> {
                         Err(problem) => found(problem),
                     }
                 }
-                let mut text = xhtml::document(book, page, &body.text);
+                let mut text = quotes::in_html(&xhtml::document(book, page, &body.text));
                 if body.has_svg {
                     match figure::redraw_all(&text, &figure_rules) {
                         Ok(redrawn) => text = redrawn,
@@ -140,7 +140,7 @@ fn archive(book: &Book<'_>, items: &[Item]) -> Result<Vec<u8>> {
     add("META-INF/container.xml", deflated, CONTAINER.as_bytes())?;
     let package = package::package(book, items, newest(book));
     add("OEBPS/package.opf", deflated, package.as_bytes())?;
-    let navigation = package::navigation(book);
+    let navigation = quotes::in_html(&package::navigation(book));
     add("OEBPS/nav.xhtml", deflated, navigation.as_bytes())?;
     for item in items {
         add(&format!("OEBPS/{}", item.name), deflated, &item.content)?;
