@@ -6,6 +6,10 @@
     "use strict";
 
     for (const prediction of document.querySelectorAll(".predict")) {
+        // reading.js has opened it for a search hit, which the buttons would hide again.
+        if (prediction.querySelector("details[open]")) {
+            continue;
+        }
         const explanations = prediction.querySelectorAll("details li");
         const verdict = document.createElement("p");
         verdict.className = "verdict";

@@ -20,6 +20,23 @@
     /** The pause in typing after which the search runs, in milliseconds. */
     const TYPING_PAUSE = 200;
 
+    /** Spelled out, so that a passage ranks the same with and without its contractions. */
+    const CONTRACTIONS = [
+        [/\bcan't\b/gi, "cannot"],
+        [/\bwon't\b/gi, "will not"],
+        [/n't\b/gi, " not"],
+        [/'ve\b/gi, " have"],
+        [/'ll\b/gi, " will"],
+        [/'re\b/gi, " are"],
+        [/\b(I)'m\b/gi, "$1 am"],
+        [/'d\b/gi, " would"],
+        [/\b(let)'s\b/gi, "$1 us"],
+        [/\b(it|s?he|that|t?here|what|where|who|how)'s\b/gi, "$1 is"],
+        // A possessive counts as its noun.
+        [/\b's\b/gi, ""],
+    ];
+
+    const { stemmer } = window.elasticlunr;
     const stems = new Map();
     let passages = [];
     let synonyms = [];
@@ -28,13 +45,15 @@
     function stemOf(word) {
         if (!stems.has(word)) {
             // The stemmer turns "one" into "on", and keeps the e of "vote" but not of "prevote".
-            const stem = word.length > 3 ? window.elasticlunr.stemmer(word) : word;
+            const stem = word.length > 3 ? stemmer(word) : word;
             stems.set(word, stem.replace(/(...)e$/, "$1"));
         }
         return stems.get(word);
     }
 
-    const wordsOf = (text) => text.replace(/(ca|wo)?n['’]t\b/gi, " not").match(/[a-z\d]\w*/gi) ?? [];
+    const straight = (text) => text.replace(/[‘’ʼ]/g, "'");
+    const spelledOut = (text) => CONTRACTIONS.reduce((result, rule) => result.replace(...rule), straight(text));
+    const wordsOf = (text) => spelledOut(text).match(/[a-z\d]\w*/gi) ?? [];
 
     /** The stems of a text, each between spaces. Names in camel case and snake case are split. */
     function stemmed(text) {
@@ -155,6 +174,18 @@
         }
     });
 
+    // mdBook compares stems to choose a preview and its highlights, so quotes must not affect them.
+    window.elasticlunr.stemmer = (word) => stemmer(
+        /['"‘’ʼ“”]/.test(word) ? spelledOut(word).replace(/['"“”]/g, "") : word,
+    );
+
+    /** The ways in which a page may write the word. Its prose has one apostrophe, its code the other. */
+    function spellingsOf(word) {
+        const short = straight(word).replace(/^cannot$/i, "can't");
+        const long = spelledOut(short);
+        return [...new Set([short.replaceAll("'", "’"), short, long.includes(" ") ? short : long])];
+    }
+
     // mdBook highlights every word of the query, even the "a" in "leader", and has no hook to
     // prevent it. So correct the links and the previews once it has listed them.
     const list = document.getElementById("mdbook-searchresults");
@@ -162,8 +193,10 @@
         const words = bar.value.match(/[\w-][^\s,]*\w/g) ?? [];
         const specific = words.filter((word) => wordsOf(word).some(isSpecific));
         const keywords = specific.length > 0 ? specific : words;
+        const highlight = keywords.flatMap(spellingsOf).join(" ");
         for (const link of list.querySelectorAll("a")) {
-            link.search = `?highlight=${encodeURIComponent(keywords.join(" "))}`;
+            // reading.js uses the whole query to tell whether the hit is in a fold.
+            link.search = `?highlight=${encodeURIComponent(highlight)}&query=${encodeURIComponent(bar.value)}`;
         }
         const keys = keywords.map(keyOf);
         for (const word of list.querySelectorAll(".teaser em")) {

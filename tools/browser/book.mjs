@@ -100,6 +100,7 @@ export function jobs(folder, address, wanted, found, loaded, only = []) {
         list.push(({ browser }) => beside.download(browser, address, phone, found));
         list.push(({ browser }) => listings.check(browser, address, found));
         list.push(({ browser }) => search.checkResults(browser, address, desk, found));
+        list.push(({ browser }) => search.checkFolds(browser, address, phone, found));
     }
     if (wanted === '' || wanted === 'tour') {
         list.push(...tour.jobs(address, all, found));

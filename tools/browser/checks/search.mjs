@@ -1,4 +1,4 @@
-// Checks what search finds, in which order, and that a result opens.
+// Checks what search finds, in which order, and that a result opens, even inside a fold.
 
 import { accessibilityFaults } from './accessibility.mjs';
 import { settled } from './in-page.mjs';
@@ -58,6 +58,21 @@ const UNINDEXED = { word: 'to_le_bytes', page: '10-separate-processes.html' };
 const FIELDS = `currentTerm votedFor commitIndex lastApplied nextIndex matchIndex leaderId
     prevLogIndex prevLogTerm leaderCommit candidateId lastLogIndex lastLogTerm voteGranted
     lastIncludedIndex lastIncludedTerm`.split(/\s+/);
+
+/** Queries that must have the same results. */
+const ALIKE = [
+    ["leader's lease", 'leader’s lease', 'leader lease'],
+    ["can't commit", 'can’t commit', 'cannot commit'],
+    ["doesn't elect", 'doesn’t elect', 'does not elect'],
+    ["it's a majority", 'it is a majority'],
+    ["we'll crash and you've lost it", 'we will crash and you have lost it'],
+];
+
+/** A page with an answer, and a page with a prediction of the tour's kind. */
+const FOLDS = [
+    { name: '01-single-node-cluster.html', selector: 'details.answer > p' },
+    { name: 'tour/commit.html', selector: '.predict > details li' },
+];
 
 /** Rejects on the page's first error, so that the caller need not wait for a timeout. */
 function failure(page) {
@@ -176,6 +191,30 @@ async function highlights(page, tell) {
     await expectOnlyTerm('main mark');
 }
 
+async function apostrophes(page, tell) {
+    for (const [first, ...others] of ALIKE) {
+        const wanted = (await hitsFor(page, first)).join();
+        for (const other of others) {
+            if (wanted === '' || (await hitsFor(page, other)).join() !== wanted) {
+                tell(`"${other}" does not find the same as "${first}"`);
+            }
+        }
+    }
+    for (const query of ["etcd's clients", 'etcd’s clients']) {
+        await hitsFor(page, query);
+        const marked = page.locator('.teaser em', { hasText: 'etcd’s' });
+        if (await marked.count() === 0) {
+            tell(`no preview for "${query}" highlights "etcd’s"`);
+        }
+        const result = await page.context().newPage();
+        await result.goto(await page.locator('#mdbook-searchresults a[href*="15-etcd-clients"]').first().evaluate((it) => it.href));
+        if (await result.locator('main mark', { hasText: 'etcd’s' }).count() === 0) {
+            tell(`the page for "${query}" does not highlight "etcd’s"`);
+        }
+        await result.close();
+    }
+}
+
 async function typingWithoutPause(page, tell) {
     await page.keyboard.press('/');
     await hitsFor(page, 'split brain');
@@ -204,8 +243,77 @@ export async function checkResults(browser, address, view, found) {
         await ranking(page, tell);
         await listings(page, address, tell);
         await previews(page, tell);
+        await apostrophes(page, tell);
         await highlights(page, tell);
         await typingWithoutPause(page, tell);
+    } catch (error) {
+        tell(error.message.split('\n')[0]);
+    } finally {
+        close(context);
+    }
+}
+
+/** Runs in the page. */
+function sectionOf(element) {
+    const headings = [...document.querySelectorAll('main :is(h1, h2, h3)')];
+    const { id, textContent } = headings.findLast((it) => it.compareDocumentPosition(element) & Node.DOCUMENT_POSITION_FOLLOWING);
+    return { id, title: textContent };
+}
+
+/** Runs in the page. */
+function isInView(element) {
+    const { top, bottom } = element.getBoundingClientRect();
+    return element.checkVisibility() && bottom > 0 && top < innerHeight;
+}
+
+async function hitInFold(page, address, { name, selector }, tell) {
+    await page.goto(address + name);
+    const folded = page.locator(selector).last();
+    const { id, title } = await folded.evaluate(sectionOf);
+    const opened = page.locator('main details[open]');
+    const follow = async (query) => {
+        await page.keyboard.press('/');
+        await hitsFor(page, query);
+        await page.locator(`#mdbook-searchresults a[href*="${name}"][href$="#${id}"]`).click();
+        await page.waitForURL((url) => url.searchParams.has('highlight'));
+        await page.evaluate(settled);
+    };
+    const phrase = (await folded.textContent()).split(/\s+/).slice(0, 12).join(' ');
+    await follow(phrase);
+    if (!await folded.evaluate(isInView) || await opened.count() !== 1) {
+        tell(`"${phrase}" does not open just its fold in ${name}, and show it`);
+    }
+    // A fold may have the highlighted word too, but the hit is the heading.
+    await page.goto(`${address}${name}?${new URLSearchParams({ highlight: 'the', query: title })}#${id}`);
+    if (await opened.count() > 0) {
+        tell(`"${title}" gives away an answer in ${name}`);
+    }
+}
+
+async function linkIntoFold(page, address, tell) {
+    await page.goto(address + FOLDS[0].name);
+    const folded = page.locator(FOLDS[0].selector).last();
+    // Chromium would open the fold by itself for a real link, which not every browser does.
+    await folded.evaluate((it) => {
+        it.id = 'folded';
+        history.replaceState(null, '', '#folded');
+        dispatchEvent(new Event('hashchange'));
+    });
+    if (!await folded.evaluate(isInView)) {
+        tell('a link into a fold does not open it');
+    }
+}
+
+/** Checks that a search or a link opens the fold that it leads into, and no other. */
+export async function checkFolds(browser, address, view, found) {
+    const context = await open(browser, view);
+    const tell = (fault) => found('search', nameOf(view), fault);
+    try {
+        const page = await context.newPage();
+        for (const fold of FOLDS) {
+            await hitInFold(page, address, fold, tell);
+        }
+        await linkIntoFold(page, address, tell);
     } catch (error) {
         tell(error.message.split('\n')[0]);
     } finally {
