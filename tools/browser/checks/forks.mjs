@@ -10,7 +10,7 @@ const PHONE = { viewport: { width: 375, height: 667 }, hasTouch: true, isMobile:
 /** Each fork's page, where "Next" leads, and where the smaller link leads. */
 const FORKS = [
     ['02-single-node-proposals', '05-two-node-cluster', '03-detour-memory-storage'],
-    ['03-detour-memory-storage', '04-detour-node-refactor', '05-two-node-cluster'],
+    ['03-detour-memory-storage', '05-two-node-cluster', '04-detour-node-refactor'],
     ['08-thousand-seeds', '10-separate-processes', '08-what-a-write-costs'],
     ['08-what-a-write-costs', '10-separate-processes', '09-asynchronous-storage-writes'],
     ['10-taking-new-members', '11-persistence-shutdown', '10-talking-to-peers'],

@@ -1,7 +1,7 @@
 //! Writes the links at the foot of a page, and points the arrow keys at the same pages.
 //!
-//! "Next" and "Previous" pass over optional pages, unless the reader has chosen to read those. Where
-//! the path forks, a smaller card offers the other way. `book/theme/place.css` shows the cards.
+//! "Next" passes over optional pages, except within an optional chapter that the reader has begun.
+//! Where the path forks, a smaller card offers the other way. `book/theme/place.css` shows the cards.
 
 use std::sync::LazyLock;
 
@@ -108,8 +108,9 @@ fn ways_on<'a>(
     };
     let required = later.iter().find(|it| !it.is_optional);
     let next_part = later.iter().find(|it| it.part != here.part);
+    let is_begun = here.is_optional && here.shares_chapter_with(adjacent);
     let (next, other) = match (required, next_part) {
-        (Some(required), _) if adjacent.is_optional && is_in_detour(here, contents) => (
+        (Some(required), _) if adjacent.is_optional && is_begun => (
             Card::new("Next, also optional", adjacent),
             Some(Card::new("Or skip the optional pages", required)),
         ),
@@ -124,13 +125,6 @@ fn ways_on<'a>(
         _ => (Card::new("Next", adjacent), None),
     };
     (Some(next), other)
-}
-
-/// Whether the entry's whole chapter is optional. Reading one extra page of a required chapter is no
-/// sign that the reader wants the optional chapter after it.
-fn is_in_detour(entry: &Entry, contents: &[Entry]) -> bool {
-    let mut chapter = contents.iter().filter(|it| it.shares_chapter_with(entry));
-    entry.is_optional && chapter.all(|it| it.is_optional)
 }
 
 /// Shortens "Build with it, Part III: a test" to "Part III: a test".
