@@ -26,7 +26,11 @@ const RANKS = [
     ['leader gets RequestVote from a candidate', '#leader-asked-to-vote', 3],
     ['are dead nodes removed automatically', '#dead-nodes', 3],
     ['use raft only for leader election', '#election-only', 3],
+    ['validate before proposing or when applying', '#validation', 1],
+    ['where to validate commands', '#validation', 3],
+    ['does my database need its own WAL', '#second-wal', 1],
     // The questions must not crowd out the chapters and the manual.
+    ['write ahead log', '12-write-ahead-log.html#12--the-write-ahead-log', 3],
     ['how do I remove a member', '#removing-a-member', 2],
     ['remove member', '#removing-a-member', 3],
     ['database space exceeded', '#the-database-space-is-exceeded', 3],
