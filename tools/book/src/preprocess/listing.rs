@@ -67,7 +67,10 @@ impl Listing {
     /// The file's path in the reader's crate, if it is part of that.
     fn readers_name(&self) -> Option<&str> {
         let (folder, in_chapter) = self.shown.strip_prefix("chapters/")?.split_once('/')?;
-        start::Chapter::of_name(folder).map(|_| in_chapter)
+        let in_sitting = in_chapter
+            .strip_prefix("sittings/")
+            .and_then(|it| it.split_once('/'));
+        start::Chapter::of_name(folder).map(|_| in_sitting.map_or(in_chapter, |it| it.1))
     }
 
     /// The file's path, relative to the root of the repository.

@@ -51,6 +51,18 @@ fn captions_say_what_to_do_and_the_check_runs_no_terminal_block() {
 }
 
 #[test]
+fn an_excerpt_from_a_sitting_is_named_as_in_the_readers_crate() {
+    let file = "chapters/01-page/sittings/01a/proto/a.proto";
+    let book = chapter(&format!(
+        "# Chapter\n\n```proto\n{{{{#include ../../{file}:service A}}}}\n```\n"
+    ));
+    book.write(file, "service A {\n}\n");
+    book.check().assert_success();
+    let html = book.read("target/book/01-page.html");
+    assert!(html.contains(">proto/a.proto</b> · nothing to type<"));
+}
+
+#[test]
 fn the_epub_names_the_folder_of_a_whole_program() {
     let book = chapter(
         "# Chapter\n\n```console,terminal=1\n$ cd mine/small\n```\n\n\
