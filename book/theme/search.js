@@ -32,8 +32,6 @@
         [/'d\b/gi, " would"],
         [/\b(let)'s\b/gi, "$1 us"],
         [/\b(it|s?he|that|t?here|what|where|who|how)'s\b/gi, "$1 is"],
-        // A possessive counts as its noun.
-        [/\b's\b/gi, ""],
     ];
 
     const { stemmer } = window.elasticlunr;

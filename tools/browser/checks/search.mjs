@@ -18,6 +18,7 @@ const RANKS = [
     ['commit entries from previous term', 'questions.html#figure-8', 3],
     ['why do we need both nextIndex and matchIndex?', '#next-and-match', 3],
     ['is a 4 node cluster better than 3', '#cluster-size', 3],
+    ["leader's log", '#truncate', 3],
     ['max nodes', '#replication-factor', 3],
     ['replication factor', '#replication-factor', 3],
     ['client sends the same command twice', '#duplicates', 3],
@@ -65,7 +66,7 @@ const FIELDS = `currentTerm votedFor commitIndex lastApplied nextIndex matchInde
 
 /** Queries that must have the same results. */
 const ALIKE = [
-    ["leader's lease", 'leader’s lease', 'leader lease'],
+    ["leader's lease", 'leader’s lease'],
     ["can't commit", 'can’t commit', 'cannot commit'],
     ["doesn't elect", 'doesn’t elect', 'does not elect'],
     ["it's a majority", 'it is a majority'],
