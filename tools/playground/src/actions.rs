@@ -256,7 +256,7 @@ fn asked(nodes: &[NodeView], to: Target) -> Result<Target, String> {
             let leaders = nodes.iter().filter(|node| node.role == "leader");
             let leader = leaders.max_by_key(|node| node.term);
             leader
-                .ok_or("There is no leader now. Wait until the nodes have elected one.")?
+                .ok_or("There is no leader now. It takes a majority of the voters to elect one.")?
                 .id
         }
     };
