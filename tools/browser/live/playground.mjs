@@ -100,7 +100,11 @@ async function redrawTheLogs(visit) {
     await cluster.shows('x=1', '.logs');
 }
 
+/** These pages have a figure of their own in place of the run's diagram. */
+const WITHOUT_DIAGRAM = /10-taking-new-members|11-membership/;
+
 async function continueRuns(visit) {
+    const diagrams = WITHOUT_DIAGRAM.test(visit.page.url()) ? 0 : 1;
     for (const place of await visit.page.locator('[data-kind=run]').all()) {
         const cluster = await Cluster.open(visit, place);
         const [notice, start] = [await cluster.find('.verdict').textContent(), await cluster.find('.clock').textContent()];
@@ -111,7 +115,7 @@ async function continueRuns(visit) {
         await checkSizes(visit);
         await cluster.press('Start over');
         await cluster.shows(start, '.clock');
-        assert.equal(await place.locator('+ details figure').count(), 1, 'the run has no diagram');
+        assert.equal(await place.locator('+ details figure').count(), diagrams, `the run should have ${diagrams} diagram(s)`);
     }
 }
 

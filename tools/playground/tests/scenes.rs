@@ -169,7 +169,7 @@ fn pages_show_every_scene_and_link_to_no_other_run() {
     for (scene, link) in scenes.iter().zip(&links) {
         let name = scene.file_name().unwrap_or_default().to_string_lossy();
         assert!(
-            text.contains(&format!("scenes/{name} ")) || text.contains(link),
+            text.contains(&format!("scenes/{name}")) || text.contains(link),
             "no page shows {name}; its link is playground.md#{link}"
         );
     }

@@ -1,5 +1,6 @@
 //! `{{#playground}}` shows a playground with a new cluster. `{{#playground FILE CAPTION}}` shows
-//! the diagram of a run, which readers can continue in a playground.
+//! the diagram of a run, which readers can continue in a playground. Without a caption, there is no
+//! diagram: it fills many pages in print, so leave it out if the page has a better figure.
 //!
 //! FILE contains a `cargo sim` plan, or a link that was copied from a playground. A FILE that ends
 //! in `.toml` is a running cluster or a puzzle, and may be followed by the names of more puzzles.
@@ -60,22 +61,22 @@ pub(crate) fn expand(
     }
     let link = read_run(&file.lines().join("\n"))
         .map_err(|why| Problem::new(format!("{}: {why}", file.shown()), HOW_TO_WRITE))?;
+    let nodes = link.plan.settings.nodes.len();
+    let attributes = format!(" data-kind=\"run\" data-nodes=\"{nodes}\" data-link=\"{link}\"");
+    let cluster = place(files, &attributes, "");
+    let caption = caption.trim();
+    if caption.is_empty() {
+        return Ok(cluster);
+    }
     let (story, violation) = sim::narrate(&link.plan, link.at);
     let trace = sim::trace(&link.plan, violation.as_ref(), &story);
-    let caption = caption.trim();
     let trace = with_title(&trace, caption);
     let diagram = sequence::draw(&trace, file.shown())?;
-    let name = if caption.is_empty() {
-        "The run up to this moment".to_string()
-    } else {
-        listing::escape(caption)
-    };
+    let name = listing::escape(caption);
     // Collapse the diagram: even a short run fills several screens, and readers mainly come here to
     // continue the run in the playground.
     let diagram = format!("<details>\n<summary>Diagram: {name}</summary>\n{diagram}</details>\n");
-    let nodes = link.plan.settings.nodes.len();
-    let attributes = format!(" data-kind=\"run\" data-nodes=\"{nodes}\" data-link=\"{link}\"");
-    Ok(place(files, &attributes, "") + &diagram)
+    Ok(cluster + &diagram)
 }
 
 /// Returns the story in the file at `path`, and the HTML of its stage.
@@ -111,9 +112,6 @@ fn read_run(text: &str) -> Result<Link, String> {
 
 /// Adds the caption to the header of a trace, after the line that names the format.
 fn with_title(trace: &str, caption: &str) -> String {
-    if caption.is_empty() {
-        return trace.to_string();
-    }
     let (format, rest) = trace.split_once('\n').unwrap_or((trace, ""));
     format!("{format}\n# title: {caption}\n{rest}")
 }

@@ -134,6 +134,16 @@ fn a_run_is_shown_as_a_diagram_with_its_link_and_its_caption() {
 }
 
 #[test]
+fn a_run_without_a_caption_has_no_diagram() {
+    let book = Book::with_page("# Page\n\n{{#playground ../data/run.link}}\n");
+    book.write("book/data/run.link", LINK);
+    book.run(&["build"]).assert_success();
+    let html = book.read("target/book/page.html");
+    assert!(html.contains(&format!(" data-link=\"{LINK}\">")), "{html}");
+    assert!(!html.contains("became leader at term 2"), "{html}");
+}
+
+#[test]
 fn a_file_without_a_run_is_reported() {
     for (text, why) in [
         ("p1.!", "This link is incomplete or damaged."),
