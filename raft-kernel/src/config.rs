@@ -22,6 +22,10 @@ pub struct Config {
     /// and never start a copy. A removed node may return with its id and its storage. But a node
     /// whose storage was lost or rolled back, for example from a backup, must stay off, and be
     /// removed from the cluster. It may return only as an empty node with a new id.
+    ///
+    /// **A new id is one that the cluster has never used**, not even for a node that was removed
+    /// long ago. A member that missed the removal would count the newcomer's vote as that of the
+    /// old node. So do not derive an id from an address or a host name.
     pub id: NodeId,
     /// The seed for randomized election timeouts and for the ids of read requests.
     ///
@@ -37,8 +41,11 @@ pub struct Config {
     /// The minimum election timeout in ticks. The actual timeout is randomized between this value
     /// and twice this value (paper, section 5.2).
     ///
-    /// Must be greater than `heartbeat_ticks`, and at most 1,000,000. A common choice is ten times
-    /// `heartbeat_ticks`.
+    /// Must be greater than `heartbeat_ticks`, and at most 1,000,000.
+    ///
+    /// Give every node the same timeout. Make it about ten heartbeat intervals, and several times
+    /// as long as a slow round trip, including the time that a message waits behind others, and the
+    /// turn and the `fsync` at each end. With a timeout that is too short, no leader lasts.
     pub election_ticks: u32,
     /// The interval in ticks at which a leader sends heartbeats.
     pub heartbeat_ticks: u32,
@@ -62,7 +69,8 @@ pub struct Config {
     ///
     /// Each acknowledgement restarts the timeout, so slow storage is fine as long as it completes
     /// at least one write per timeout. Choose a value that is longer than the longest pause of a
-    /// healthy disk.
+    /// healthy disk, or healthy leaders step down too. With asynchronous writes, choose `Never`
+    /// only if you stop the node yourself when a write takes too long.
     ///
     /// Unresponsive storage also keeps a node from starting an election, because the node's own
     /// vote would be stored too late. This rule applies once storage has been unresponsive for
@@ -75,6 +83,12 @@ pub struct Config {
     pub commit_messages: CommitMessages,
     /// The maximum size of the entries in one message. A message can always contain one entry,
     /// whatever its size.
+    ///
+    /// If your transport or your storage has a size limit, keep both this value and every proposal
+    /// well below it, to leave room for your encoding. Refuse a larger command before you propose
+    /// it. An entry that cannot be sent blocks all later ones, and the leader is not replaced,
+    /// because its heartbeats still arrive. This setting does not limit the size of a
+    /// [`Snapshot`](crate::Snapshot).
     pub max_message_bytes: u64,
     /// The maximum total size of the entries that have been handed to the state machine but not yet
     /// acknowledged. The last entry handed out may take the total over this limit, so an entry of
@@ -93,15 +107,23 @@ pub struct Config {
     /// Enables two rules: a leader steps down if it has not heard from a majority for an election
     /// timeout, and a voter ignores candidates if it has heard from a leader recently
     /// (dissertation, sections 6.2 and 4.2.3).
+    ///
+    /// Leave this on. Otherwise, a leader that can send but not receive commits nothing, and its
+    /// heartbeats keep the others from electing a new one.
     pub check_quorum: bool,
     /// Whether a node checks that it could win an election before it starts a new term
     /// (dissertation, section 9.6).
+    ///
+    /// Leave this on. Otherwise, a node that was cut off deposes the leader whenever it returns.
     pub pre_vote: bool,
     /// How a leader makes sure that reads are linearizable.
     pub reads: ReadMode,
     /// The maximum number of pending reads. A leader drops further reads with
     /// [`DropReason::TooManyReads`](crate::DropReason::TooManyReads). A follower instead discards
     /// its oldest pending read to make room.
+    ///
+    /// Keep this above 0, and have no more reads than this waiting for an answer on a node.
+    /// Otherwise, a busy follower may discard every read before its answer arrives.
     pub max_pending_reads: usize,
     /// Whether a follower forwards proposals to its leader. Otherwise, it drops them.
     ///
@@ -126,6 +148,9 @@ pub struct Config {
     pub validate_conf_changes: bool,
     /// Whether a leader steps down as soon as it applies a change that removes it or makes it a
     /// learner.
+    ///
+    /// Leave this on. Otherwise, a removed leader drops all proposals, and its heartbeats keep the
+    /// others from electing a new one.
     pub step_down_on_removal: bool,
 }
 
@@ -160,8 +185,8 @@ pub enum StorageWrites {
     ///
     /// **Threads.** If a queue is full, keep the job and take no more messages or proposals, but go
     /// on taking results. If a thread ends, or the apply thread makes no progress for too long,
-    /// stop the node. The engine has a [timeout for writes](Config::write_timeout), but none for
-    /// applying, which leaves two limits:
+    /// stop the node. The engine has a [timeout for writes](Config::write_timeout), which you
+    /// should leave on, but none for applying. That leaves two limits:
     ///
     /// - A leader whose apply thread hangs never steps down. It drops new commands once
     ///   [`max_uncommitted_bytes`](Config::max_uncommitted_bytes) are waiting.

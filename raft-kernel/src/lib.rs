@@ -83,10 +83,10 @@
 //!
 //! # What the caller must do
 //!
-//! The engine cannot see your disk, your network or your clients, so a safe program has these
-//! duties. Each link leads to all the conditions. The numbers are those of the book's page "The
-//! Ready loop on one page", and `tests/claims/caller_duties` shows the harm that each duty
-//! prevents.
+//! The engine cannot see your disk, your network or your clients. To be safe and to make progress,
+//! a program has these duties. Each link leads to all the conditions. The numbers are those of the
+//! book's page "The Ready loop on one page", and `tests/claims/caller_duties` shows the harm that
+//! each duty prevents.
 //!
 //! Data is *durable* once it would survive a power failure: its file has been synced, and so has
 //! the directory if the file is new or renamed. Until then, a crash may keep any part of it.
@@ -99,13 +99,14 @@
 //! | D7 | the steps of a turn | [`Ready`] |
 //! | D8, D9, D13 | the order of writes, and failed writes | [`AppendWork`], [`ApplyWork`], [`Error::is_fatal`] |
 //! | D10 | applying entries | [`ApplyWork`] |
-//! | D11, D12 | ticks and the transport | [`RawNode::tick`], [`RawNode::step`], [`Ready`], [`Config::forward_proposals`], [`RawNode::transfer_leader`] |
+//! | D11 | keeping a leader that works | [`RawNode::tick`], [`Ready`], [`Config::election_ticks`], [`Config::check_quorum`], [`Config::pre_vote`], [`RawNode::transfer_leader`] |
+//! | D12 | the transport | [`RawNode::step`], [`Config::max_message_bytes`], [`Snapshot`], [`Config::forward_proposals`] |
 //! | D14 | lost entries | [`Error::LostEntries`], [`Event::CommitBeyondLog`] |
 //! | D15, D16 | answers to clients | [`Proposed`] |
-//! | D17, D18 | reads and leases | [`RawNode::read_index`], [`ReadMode::Lease`] |
+//! | D17, D18 | reads and leases | [`RawNode::read_index`], [`Config::max_pending_reads`], [`ReadMode::Lease`] |
 //! | D19 to D21 | snapshots | [`AppendWork::snapshot`], [`Snapshot`], [`RawNode::report_snapshot`] |
-//! | D22 to D24 | membership | [`RawNode::apply_conf_change`], [`RawNode::propose_conf_change`], [`Config::validate_conf_changes`] |
-//! | D25 to D27 | asynchronous writes | [`StorageWrites::Asynchronous`] |
+//! | D22 to D24 | membership | [`RawNode::apply_conf_change`], [`RawNode::propose_conf_change`], [`Config::validate_conf_changes`], [`Config::step_down_on_removal`] |
+//! | D25 to D27 | asynchronous writes | [`StorageWrites::Asynchronous`], [`Config::write_timeout`] |
 //!
 //! # Security
 //!

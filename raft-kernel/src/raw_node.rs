@@ -209,7 +209,8 @@ impl<S: Storage> RawNode<S> {
 
     /// Advances the clock of the node by one tick. This triggers elections and heartbeats.
     ///
-    /// Call this at a steady rate, and never let the loop wait for a peer or a client.
+    /// Call this at a steady rate, and never let the loop wait for a peer or a client. Choose the
+    /// length of a tick so that the [election timeout](Config::election_ticks) is long enough.
     /// [`ReadMode::Lease`](crate::ReadMode::Lease) has stricter conditions.
     pub fn tick(&mut self) -> Result<(), Error> {
         self.guarded(Raft::tick)
@@ -221,6 +222,9 @@ impl<S: Storage> RawNode<S> {
     /// [`Propose`](crate::MessageBody::Propose). It must never alter a message, or deliver one from
     /// another cluster. It must carry messages to and from nodes that the local configuration does
     /// not list yet, or a newcomer could never answer its leader.
+    ///
+    /// It must also be able to carry [the largest append](Config::max_message_bytes), and a
+    /// [snapshot](crate::Snapshot) of any size.
     ///
     /// # Errors
     /// Unless the error [is fatal](Error::is_fatal), the message was ignored and the node
@@ -245,6 +249,9 @@ impl<S: Storage> RawNode<S> {
 
     /// Proposes a command. [`Proposed`] says when you may answer the client.
     ///
+    /// The engine does not look at the command. Refuse it yourself if it is
+    /// [too large](Config::max_message_bytes), or if any member could not [decode it](ApplyWork).
+    ///
     /// # Errors
     /// Returns [`Error::ProposalDropped`] with the reason and the command.
     pub fn propose(&mut self, command: impl Into<Bytes>) -> Result<Proposed, Error> {
@@ -258,11 +265,15 @@ impl<S: Storage> RawNode<S> {
     /// [`Config::validate_conf_changes`]. [`Proposed`] says how to tell whether the change was
     /// made.
     ///
-    /// Keep a removed or demoted voter running until a majority of the new configuration's voters
-    /// have applied the change, and have made its commit index
-    /// [durable](RawNode::apply_conf_change). With a joint configuration, they must also have
-    /// applied the change that leaves it. Otherwise, they may still need its vote, and can never
-    /// elect a leader.
+    /// Propose a change only if a majority of the new configuration's voters are running and have
+    /// caught up. Otherwise, nothing commits after it, not even a change that would undo it. So add
+    /// a new node as a learner, and promote it once it has caught up.
+    ///
+    /// After any change, switch off an old or a new voter only when a majority of the new
+    /// configuration's voters, not counting that node, have applied the change and have made its
+    /// commit index [durable](RawNode::apply_conf_change). With a joint configuration, they must
+    /// also have applied the change that leaves it. Otherwise, they may still need that node's
+    /// vote, and have no leader until it returns with its storage.
     ///
     /// A node that has [lost entries](Error::LostEntries) must stay off even so. If the others have
     /// no majority without it, wait for a voter that can return with its storage. Only if none can,
@@ -284,12 +295,13 @@ impl<S: Storage> RawNode<S> {
     /// Keep the latest configuration for your next snapshot. It comes from this method, from a
     /// snapshot that you restore, or, right after a start, from [`status`](RawNode::status).
     ///
-    /// Before you tell anybody that this node has applied the change, a commit index that covers it
-    /// must be durable, **even without [`must_sync`](AppendWork::must_sync)**. Otherwise, a power
-    /// failure brings back the old configuration, and the node may wait forever for the vote of a
-    /// machine that is gone. Either sync every write that has a hard state, or sync the latest hard
-    /// state just before you apply a change. With asynchronous writes, wait until the write of the
-    /// same `Ready` and all earlier ones are finished and synced.
+    /// **Every node** that applies the change must make a commit index that covers it durable,
+    /// **even without [`must_sync`](AppendWork::must_sync)**. It must do so at once, and before it
+    /// tells anybody that it has applied the change. Otherwise, a power failure brings back the old
+    /// configuration, and the node may wait forever for the vote of a machine that is gone. Either
+    /// sync every write that has a hard state, or sync the latest hard state just before you apply
+    /// a change. With asynchronous writes, wait until the write of the same `Ready` and all earlier
+    /// ones are finished and synced.
     ///
     /// # Errors
     /// Returns [`Error::ConfChange`] if the change is invalid. The configuration then stays the
@@ -308,7 +320,8 @@ impl<S: Storage> RawNode<S> {
     /// 3. Answer once the state machine has applied the response's index. Ask the state machine
     ///    itself, because [`Status::applied`] can run ahead of it.
     ///
-    /// Each start of the node also needs a new [seed](Config::seed).
+    /// Each start of the node also needs a new [seed](Config::seed). Have at most
+    /// [`max_pending_reads`](Config::max_pending_reads) reads waiting in step 2.
     ///
     /// # Errors
     /// Returns [`Error::RequestDropped`] with the reason.
@@ -319,9 +332,11 @@ impl<S: Storage> RawNode<S> {
     /// Transfers leadership to another voter (dissertation, section 3.10). The leader abandons the
     /// transfer after an election timeout.
     ///
-    /// As in etcd-io/raft, each new target also restarts the timer of
-    /// [`check_quorum`](crate::Config::check_quorum). Wait an election timeout before you try
-    /// another target, or a leader without a majority never steps down.
+    /// **During a transfer, the leader drops all proposals.** So choose a voter that is responding
+    /// and has caught up. If the transfer fails, wait ten election timeouts before you start
+    /// another, to any target. As in etcd-io/raft, each transfer also restarts the timer of
+    /// [`check_quorum`](crate::Config::check_quorum), so frequent ones can keep a leader without a
+    /// majority from stepping down.
     ///
     /// # Errors
     /// On the leader, returns [`Error::CannotTransfer`] if `transferee` is not a voter. On all
@@ -353,7 +368,8 @@ impl<S: Storage> RawNode<S> {
     }
 
     /// Reports that the latest messages to `peer` may be lost. The leader then keeps at most one
-    /// append in flight until `peer` responds.
+    /// append in flight until `peer` responds. Without this report, the leader goes on sending
+    /// entries until it reaches the [`inflight`](Config::inflight) limit.
     pub fn report_unreachable(&mut self, peer: NodeId) {
         self.idle = false;
         self.raft.report_unreachable(peer);

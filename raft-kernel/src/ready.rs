@@ -283,6 +283,11 @@ impl AppendAck {
 /// if the state machine fails for a local reason, such as a full disk, or if this version cannot
 /// decode a command that a newer one could.
 ///
+/// A committed command reaches every member, and stops each one that cannot decode it. So check
+/// that a command decodes before you propose it. Use a new kind of command, or a new format of
+/// snapshots, only once every member understands it, including the learners. From then on, start no
+/// older version.
+///
 /// Record the index of each entry that you apply, including empty entries. Pass configuration
 /// changes to [`RawNode::apply_conf_change`](crate::RawNode::apply_conf_change).
 #[derive(Debug)]

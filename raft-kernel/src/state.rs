@@ -117,6 +117,11 @@ impl ConfState {
 /// must leave no gap, so discard the entries in one atomic step, or go from the oldest to the
 /// newest and make each removal durable before the next. Keep enough entries for a follower to
 /// catch up after it has received a snapshot.
+///
+/// # Sending a snapshot
+/// A snapshot is one message, however large it is. If your transport has a size limit, send it in
+/// pieces, and put them together before you call [`step`](crate::RawNode::step). A follower that
+/// needs a snapshot has no other way to catch up.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 pub struct Snapshot {
