@@ -2,9 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use raft_kernel::{Change, ConfChange, Entry, Proposed, Term};
+use raft_kernel::{Change, ConfChange, Config, Entry, Proposed, Term};
 
-use super::voters;
+use super::{LONG, voters};
 use crate::network::Network;
 
 /// Decides whether a proposal has succeeded, given the entry that was applied at its index and the
@@ -91,4 +91,60 @@ fn a_retry_counts_twice_unless_the_state_machine_recognises_it() {
 
     let for_each_request = |commands| BTreeSet::from_iter(commands).len();
     assert_eq!(retry_after_a_timeout(for_each_request), 1);
+}
+
+/// Client 7 opens a session and pays, but hears no answer. Its session expires before its retry
+/// commits. Returns how many payments a state machine makes that `admits` a command, given whether
+/// it knows the session.
+fn retry_after_an_expiry(admits: fn(bool) -> bool) -> usize {
+    let mut network = Network::of(3);
+    network.elect(1);
+    for command in ["open", "request 1: pay", "expire", "request 1: pay"] {
+        network.propose(1, command);
+    }
+
+    let mut session = None;
+    let mut payments = 0;
+    for command in network.commands(1) {
+        match command.as_str() {
+            "open" => session = Some(BTreeSet::new()),
+            "expire" => session = None,
+            _ if admits(session.is_some()) => {
+                payments += usize::from(session.get_or_insert_default().insert(command));
+            }
+            _ => {}
+        }
+    }
+    payments
+}
+
+/// D16.
+#[test]
+fn a_late_retry_counts_twice_unless_a_forgotten_session_is_refused() {
+    assert_eq!(retry_after_an_expiry(|_| true), 2);
+    assert_eq!(retry_after_an_expiry(|is_known| is_known), 1);
+}
+
+/// The leader is cut off for good, and then accepts "x". If it has no answer after `deadline`
+/// ticks, the client turns to the next leader. Returns whether "x" is applied anywhere in 1000
+/// ticks.
+fn wait_on_a_deposed_leader(deadline: Option<u32>) -> bool {
+    let mut network = Network::with(3, Config::new);
+    network.elect(1);
+    network.isolate(1);
+    network.propose(1, "x");
+    for tick in 0..1000 {
+        if Some(tick) == deadline {
+            network.propose(network.leader().unwrap(), "x");
+        }
+        network.tick_all(1);
+    }
+    (1..=3).any(|id| network.commands(id) == ["x"])
+}
+
+/// D16.
+#[test]
+fn a_client_waits_forever_unless_its_request_has_a_deadline() {
+    assert!(!wait_on_a_deposed_leader(None));
+    assert!(wait_on_a_deposed_leader(Some(LONG)));
 }

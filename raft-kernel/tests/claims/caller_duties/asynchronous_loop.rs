@@ -1,6 +1,6 @@
 //! The asynchronous loop.
 
-use raft_kernel::{AppendWork, Change, ConfChange, Config, Index, NodeId};
+use raft_kernel::{AppendWork, Change, ConfChange, Config, Index, NodeId, WriteTimeout};
 
 use super::{LONG, NOTHING, fail_over, relying_on_node_2, try_to_write, unobserved, voters};
 use crate::network::{Network, asynchronous};
@@ -111,4 +111,42 @@ fn a_hung_apply_thread_blocks_the_cluster_unless_the_node_is_stopped() {
 
     let mut stopped = hang_the_apply_thread(|network| network.crash(1));
     assert_eq!(stopped.commands(2), ["last", "next"]);
+}
+
+/// The leader's disk stops responding for `ticks`.
+fn pause_the_leaders_disk(ticks: u32, write_timeout: WriteTimeout) -> Network {
+    let mut network = Network::with(3, |id| Config {
+        write_timeout,
+        check_quorum: true,
+        pre_vote: true,
+        ..asynchronous(id)
+    });
+    network.elect(1);
+    network.server(1).holds_appends = true;
+    network.propose(1, "last");
+    network.tick_all(ticks);
+    network
+}
+
+/// D27.
+#[test]
+fn a_hung_disk_blocks_the_leaders_clients_unless_writes_time_out() {
+    let mut waiting = pause_the_leaders_disk(1000, WriteTimeout::Never);
+    assert_eq!(waiting.leader(), Some(1));
+    assert_eq!(waiting.commands(1), NOTHING, "its clients get no answer");
+
+    let mut replaced = pause_the_leaders_disk(1000, WriteTimeout::default());
+    try_to_write(&mut replaced, "next");
+    let leader = replaced.leader().unwrap();
+    assert_eq!(replaced.commands(leader), ["last", "next"]);
+}
+
+/// D27.
+#[test]
+fn a_short_pause_deposes_the_leader_unless_the_write_timeout_is_longer() {
+    let impatient = pause_the_leaders_disk(5, WriteTimeout::Ticks(3));
+    assert_eq!(impatient.leader(), None);
+
+    let patient = pause_the_leaders_disk(5, WriteTimeout::default());
+    assert_eq!(patient.leader(), Some(1));
 }

@@ -170,41 +170,33 @@ fn states_diverge_unless_applying_is_deterministic() {
     assert_eq!(by_the_command, [160, 160, 160]);
 }
 
-#[derive(Clone, Copy)]
-enum WhenFull {
-    Wait,
-    Drop,
-}
-
-/// Node 3 stops reading from its connection, whose buffer fills up with the leader's heartbeats.
-/// Then a client writes "x".
-fn fill_a_connection(when_full: WhenFull) -> Network {
-    const BUFFER: usize = 8;
+/// Only node 1 has been upgraded to version 2, whose new command is "multiply". A client asks for
+/// that command, which the leader proposes if it `may_propose` it, given the versions of all
+/// members. Then a client writes "add".
+fn ask_for_a_new_command(may_propose: fn(&[u32]) -> bool) -> Network {
+    let versions = [2, 1, 1];
     let mut network = Network::of(3);
     network.elect(1);
-    network.crash(3);
-    network.isolate(3);
-    while network.lost.len() <= BUFFER {
-        network.tick_all(1);
+    if may_propose(&versions) {
+        network.propose(1, "multiply");
     }
-    match when_full {
-        // A loop that waits takes no more ticks or messages.
-        WhenFull::Wait => network.server(1).node = None,
-        WhenFull::Drop => network.node(1).report_unreachable(3),
+    for (id, version) in (1..).zip(versions) {
+        if version < 2 && network.commands(id).contains(&"multiply".to_owned()) {
+            network.crash(id);
+        }
     }
-    try_to_write(&mut network, "x");
+    try_to_write(&mut network, "add");
     network
 }
 
-/// D11.
+/// D10.
 #[test]
-fn one_dead_follower_stops_the_leader_unless_its_messages_are_dropped() {
-    let mut waiting = fill_a_connection(WhenFull::Wait);
-    assert_eq!(waiting.leader(), None, "node 2 gets no vote from node 1");
-    assert_eq!(waiting.commands(2), NOTHING);
+fn a_new_command_stops_the_majority_unless_every_member_knows_it() {
+    let mut early = ask_for_a_new_command(|versions| versions[0] >= 2);
+    assert_eq!(early.commands(1), ["multiply"]);
 
-    let mut dropping = fill_a_connection(WhenFull::Drop);
-    assert_eq!(dropping.commands(2), ["x"]);
+    let mut patient = ask_for_a_new_command(|versions| versions.iter().all(|it| *it >= 2));
+    assert_eq!(patient.commands(1), ["add"]);
 }
 
 /// Our node 3 has inherited the address of another cluster's node 3, so that cluster's leader keeps

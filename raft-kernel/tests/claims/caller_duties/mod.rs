@@ -9,11 +9,16 @@ mod asynchronous_loop;
 mod each_turn;
 mod failures;
 mod membership;
+mod progress;
 mod reads;
 mod snapshots;
 mod starting;
 
-use raft_kernel::{AppendWork, Config, Entry, Error, Index, MemoryStorage, NodeId, Storage};
+use std::collections::VecDeque;
+
+use raft_kernel::{
+    AppendWork, Config, Entry, Error, Index, MemoryStorage, Message, NodeId, Storage,
+};
 
 use crate::network::server::MachineFate;
 use crate::network::{Network, asynchronous};
@@ -66,6 +71,32 @@ fn try_to_write(network: &mut Network, command: &'static str) {
             Ok(_) | Err(Error::ProposalDropped { .. }) => network.settle(),
             Err(error) => panic!("n{leader} has failed: {error}"),
         }
+    }
+}
+
+/// A network in which every message takes the same number of ticks.
+struct Latency {
+    /// The messages that were sent in each of the last ticks, oldest first.
+    under_way: VecDeque<Vec<Message>>,
+}
+
+impl Latency {
+    fn of(ticks: usize) -> Self {
+        Latency {
+            under_way: vec![Vec::new(); ticks].into(),
+        }
+    }
+
+    /// Delivers the messages that are due, and advances every clock by one tick.
+    fn tick(&mut self, network: &mut Network) {
+        for message in self.under_way.pop_front().unwrap() {
+            network.deliver(message);
+        }
+        for id in network.ids() {
+            network.tick(id);
+            network.work(id);
+        }
+        self.under_way.push_back(network.wire.drain(..).collect());
     }
 }
 

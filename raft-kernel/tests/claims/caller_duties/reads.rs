@@ -2,7 +2,7 @@
 
 use raft_kernel::{Config, Error, NodeId, ReadMode, Role};
 
-use super::{LONG, NOTHING, answer_to_read, try_to_write};
+use super::{LONG, Latency, NOTHING, answer_to_read, try_to_write};
 use crate::network::{Network, asynchronous, plain};
 
 /// Node 1 has missed both the election of node 2 and its write.
@@ -70,6 +70,35 @@ fn a_read_is_stale_unless_it_waits_for_its_read_index() {
         let state = read(network, Answer::WhenTheIndexIsApplied);
         assert_eq!(state, ["acknowledged"]);
     }
+}
+
+/// A follower with room for two pending reads gets one in each tick, and an answer takes more than
+/// two ticks. It calls `read_index` only while fewer than `limit` reads are waiting. Returns how
+/// many answers it gets.
+fn read_steadily(limit: usize) -> usize {
+    let mut network = Network::with(3, |id| Config {
+        max_pending_reads: 2,
+        ..Config::new(id)
+    });
+    network.elect(1);
+    let mut latency = Latency::of(1);
+    let (mut asked, mut answered) = (0, 0);
+    for _ in 0..LONG {
+        if asked - answered < limit {
+            network.node(2).read_index(asked.to_string()).unwrap();
+            asked += 1;
+        }
+        latency.tick(&mut network);
+        answered += network.take_reads(2).len();
+    }
+    answered
+}
+
+/// D17.
+#[test]
+fn a_busy_follower_answers_no_read_unless_it_limits_the_pending_ones() {
+    assert_eq!(read_steadily(usize::MAX), 0);
+    assert!(read_steadily(2) > 10);
 }
 
 /// Cuts off the leader, lets the others commit a command as early as they can, and returns whether

@@ -39,6 +39,39 @@ fn a_wiped_node_loses_a_write_unless_it_takes_a_new_id() {
     assert_eq!(new_id.commands(4), ["acknowledged", "other"]);
 }
 
+/// While node 2 is down, node 4 replaces node 3, whose machine is retired. Later, a new machine
+/// starts with the given id. Node 2 returns, and can reach only that machine.
+fn start_a_machine_after_a_removal(id: NodeId) -> Network {
+    let mut network = unobserved(3, plain);
+    network.elect(1);
+    network.crash(2);
+    network.add(plain(4));
+    network.change(1, ConfChange::single(Change::AddVoter(4)));
+    network.change(1, ConfChange::single(Change::Remove(3)));
+    network.propose(1, "acknowledged");
+    assert_eq!(network.commands(4), ["acknowledged"]);
+    network.servers.remove(&3);
+
+    network.add(plain(id));
+    network.partition(&[&[1, 4], &[2, id]]);
+    network.restart(2);
+    network.campaign(2);
+    try_to_write(&mut network, "other");
+    network
+}
+
+/// D1.
+#[test]
+fn a_removed_nodes_id_splits_the_cluster_unless_it_is_never_reused() {
+    let mut reused = start_a_machine_after_a_removal(3);
+    assert_eq!([reused.role(1), reused.role(2)], [Role::Leader; 2]);
+    assert_eq!(reused.commands(2), ["other"]);
+
+    let mut unused = start_a_machine_after_a_removal(5);
+    assert_eq!(unused.commands(1), ["acknowledged", "other"]);
+    assert_eq!(unused.commands(2), NOTHING);
+}
+
 /// Node 1 founds a cluster. Node 2 starts later with an empty disk, does `on_empty_disk`, and is
 /// added to the cluster. Then each node gets a command.
 fn start_a_second_node(on_empty_disk: impl FnOnce(&mut RawNode<MemoryStorage>)) -> Network {
