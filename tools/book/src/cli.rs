@@ -79,6 +79,10 @@ pub(crate) enum Command {
     /// problems. Does not work on Windows.
     Follow(FollowOptions),
 
+    /// Builds the book for mdBook's own program, which sends its request on standard input
+    #[command(hide = true)]
+    Backend,
+
     /// Becomes the shell of one of the terminals of `follow`
     #[cfg(unix)]
     #[command(hide = true)]

@@ -5,6 +5,7 @@
 //! printed by the program, and every link within the book works.
 
 mod api;
+mod backend;
 mod check;
 mod cli;
 mod day;
@@ -33,9 +34,8 @@ use anyhow::Result;
 use clap::Parser;
 use toolkit::process;
 
-use api::Api;
 use cli::{Cli, Command};
-use site::Audience;
+use site::{Audience, Site};
 use workspace::Workspace;
 
 fn main() -> ExitCode {
@@ -64,7 +64,8 @@ fn run(cli: Cli) -> Result<bool> {
     let workspace = Rc::new(Workspace::load(&root)?);
     match command {
         Command::Serve(options) => serve::run(&workspace, &options, api).map(|()| true),
-        Command::Build => build(&workspace, api),
+        Command::Build => site::build(&workspace, Audience::Published, api).map(report),
+        Command::Backend => backend::build(&workspace).map(report),
         Command::Check(options) => {
             process::exit_on_interrupt()?;
             check::run(&workspace, &options, api)
@@ -82,8 +83,8 @@ fn run(cli: Cli) -> Result<bool> {
     }
 }
 
-fn build(workspace: &Rc<Workspace>, api: Api) -> Result<bool> {
-    let site = site::build(workspace, Audience::Published, api)?;
+/// Prints a build's problems and its location. Returns `false` if it has problems.
+fn report(site: Site) -> bool {
     let problems = finding::report(site.findings);
     if site.written {
         println!(
@@ -92,5 +93,5 @@ fn build(workspace: &Rc<Workspace>, api: Api) -> Result<bool> {
             site.folder.join("index.html").display()
         );
     }
-    Ok(problems == 0)
+    problems == 0
 }

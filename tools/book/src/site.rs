@@ -13,6 +13,7 @@ use mdbook_driver::book::BookItem;
 use mdbook_driver::builtin_preprocessors::{IndexPreprocessor, LinkPreprocessor};
 use mdbook_driver::config::Config;
 use regex::Regex;
+use toml::{Table, Value};
 
 use crate::api::links::ApiLinks;
 use crate::api::{self, Api};
@@ -71,6 +72,10 @@ pub(crate) fn load_config(root: &Path, audience: Audience<'_>) -> Result<Config>
     config
         .update_from_env()
         .context("cannot apply the MDBOOK_ environment variables")?;
+    // `output.site` is how mdBook's own program calls this one, which renders only HTML.
+    let mut html: Table = config.get("output.site.html")?.unwrap_or_default();
+    merge(&mut html, config.get("output.html")?.unwrap_or_default());
+    config.set("output", BTreeMap::from([("html", html)]))?;
     if root.join(REDIRECTS).exists() {
         let failed = || format!("cannot read {REDIRECTS}");
         let text = fs::read_to_string(root.join(REDIRECTS)).with_context(failed)?;
@@ -99,6 +104,16 @@ pub(crate) fn load_config(root: &Path, audience: Audience<'_>) -> Result<Config>
     Ok(config)
 }
 
+/// Adds `overrides` to `table`, key by key at every depth.
+fn merge(table: &mut Table, overrides: Table) {
+    for (key, value) in overrides {
+        match (table.get_mut(&key), value) {
+            (Some(Value::Table(inner)), Value::Table(value)) => merge(inner, value),
+            (_, value) => drop(table.insert(key, value)),
+        }
+    }
+}
+
 /// The address of the published site, if it is known.
 fn address(audience: Audience<'_>) -> Result<Option<Address>> {
     match audience {
@@ -114,6 +129,16 @@ pub(crate) fn source_folder(root: &Path, config: &Config) -> PathBuf {
 
 pub(crate) fn build(workspace: &Rc<Workspace>, audience: Audience<'_>, api: Api) -> Result<Site> {
     let config = load_config(&workspace.root, audience)?;
+    build_with(workspace, config, audience, api)
+}
+
+/// Builds the site with settings that come from [`load_config`].
+pub(crate) fn build_with(
+    workspace: &Rc<Workspace>,
+    config: Config,
+    audience: Audience<'_>,
+    api: Api,
+) -> Result<Site> {
     let source = source_folder(&workspace.root, &config);
     let mut site = Site {
         folder: workspace.root.join(&config.build.build_dir),

@@ -130,6 +130,12 @@ fn make(root: &Path, folder: &Path, files: &Files) -> Result<(), Failure> {
         let parent = path.parent().unwrap_or(folder);
         fs::create_dir_all(parent).map_err(|error| Failure::file("make", parent, &error))?;
         fs::write(&path, content).map_err(|error| Failure::file("write", &path, &error))?;
+        #[cfg(unix)]
+        if content.starts_with(b"#!/") {
+            use std::os::unix::fs::PermissionsExt;
+            fs::set_permissions(&path, fs::Permissions::from_mode(0o755))
+                .map_err(|error| Failure::file("write", &path, &error))?;
+        }
     }
     let folder = fs::canonicalize(folder).map_err(|error| Failure::file("open", folder, &error))?;
     let mut vendor = cargo(root);

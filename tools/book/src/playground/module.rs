@@ -31,7 +31,8 @@ pub(crate) fn add_target(workspace: &Workspace) {
         return;
     }
     eprintln!(
-        "The live clusters need Rust's WebAssembly target. Adding it (--no-install skips this):\n  {}",
+        "The live clusters need Rust's WebAssembly target. Adding it \
+         (`cargo book --no-install` skips this):\n  {}",
         wasm::HOW_TO_ADD
     );
     let status = Command::new("rustup")

@@ -2,6 +2,7 @@
 //! folder, and checks the output of the tool.
 
 mod api;
+mod backend;
 mod command_line;
 mod comparison;
 mod diagrams;

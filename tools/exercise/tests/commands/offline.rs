@@ -18,6 +18,7 @@ fn the_copy_has_what_a_class_needs_and_nobody_s_answers() {
         "[package]\nname = 'engine'\nversion = '0.1.0'\nedition = '2024'\n",
     );
     tiny.write("engine/src/lib.rs", "");
+    tiny.write("engine/script", "#!/bin/sh\n");
     tiny.write("submissions/anna/double.rs", RIGHT);
     tiny.write("mine/.cargo/config.toml", "[alias]");
     tiny.write("mine/small/src/main.rs", "");
@@ -36,6 +37,10 @@ fn the_copy_has_what_a_class_needs_and_nobody_s_answers() {
         &["directory = \"vendor\"", "offline = true"],
     );
     assert_eq!(tiny.read("copy/mine/.cargo/config.toml"), "[alias]");
+    #[cfg(unix)]
+    std::process::Command::new(tiny.path("copy/engine/script"))
+        .status()
+        .expect("a script is executable");
     for name in [
         "submissions",
         "exercises/.progress",
