@@ -85,7 +85,12 @@ fn inline_versions(rust: &str, versions: &[(&str, String)]) -> String {
     let span = |name: &str, html: &str| format!("<span data-language=\"{name}\">{html}</span>");
     let mut text = span("rust", rust);
     for (name, code) in versions {
-        text += &span(name, &format!("<code>{}</code>", escape(code)));
+        // Between inline tags, Markdown still applies: it would show `__init__` as a bold "init".
+        let mut html = escape(code);
+        for mark in ['\\', '`', '*', '_', '[', '~'] {
+            html = html.replace(mark, &format!("&#{};", u32::from(mark)));
+        }
+        text += &span(name, &format!("<code>{html}</code>"));
     }
     text
 }

@@ -7,7 +7,7 @@ pub(crate) fn course(page: &str) -> Book {
     book.write("book/theme/languages.js", "");
     book.write(
         "book/data/course-names.toml",
-        "voted_for = { go = 'votedFor' }",
+        "voted_for = { go = 'votedFor' }\nstart = { python = '__init__', go = '*new*' }",
     );
     book.write(
         "exercises/raft/python/course.py",
@@ -23,7 +23,7 @@ pub(crate) fn course(page: &str) -> Book {
 #[test]
 fn commands_names_and_types_are_translated() {
     let book = course(
-        "# Page\n\nVote.\n\n{{#languages}}\n\n`voted_for`\n\n{{#types Vote}}\n\n\
+        "# Page\n\nVote.\n\n{{#languages}}\n\n`voted_for` `start`\n\n{{#types Vote}}\n\n\
          ```sh\ncargo exercise check raft.1 --file a.rs\n```\n",
     );
     book.run(&["build"]).assert_success();
@@ -32,6 +32,8 @@ fn commands_names_and_types_are_translated() {
         "name=\"description\" content=\"Vote.\"",
         "<span data-language=\"python\"><code>voted_for</code>",
         "<span data-language=\"go\"><code>votedFor</code>",
+        "<span data-language=\"python\"><code>__init__</code>",
+        "<span data-language=\"go\"><code>*new*</code>",
         ">raft-grader check raft.1 <span class=\"option\">--run</span> \"go run .\"\n<",
         ">@dataclass\nclass Vote:\n\n    term: int<",
         ">type Vote struct {\n\tTerm int\n}",
