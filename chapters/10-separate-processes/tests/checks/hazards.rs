@@ -102,7 +102,7 @@ pub(crate) fn idle_connections() {
         )?;
         // Both ends of 256 connections are more open files than macOS allows by default.
         if cfg!(target_os = "macos") {
-            eprintln!("skipped: the limit on connections, because it needs 512 open files");
+            lesson::skip("the limit on connections", "it needs 512 open files");
         } else {
             connection_limit()?;
         }

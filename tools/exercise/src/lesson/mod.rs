@@ -81,6 +81,9 @@ pub(crate) fn test(
                 .map(|it| (it.claim, it.outcome))
                 .collect();
             check::say_claims(&tried, limit);
+            for skip in runner.take_skips() {
+                say!("{skip}");
+            }
             if tried.iter().all(|it| it.1 == Outcome::Holds) {
                 say!("Your program passes the tests of chapter {chapter}.");
                 if let Some(sitting) = runner.stricter_sitting() {

@@ -6,6 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File};
 use std::path::{MAIN_SEPARATOR, Path, PathBuf};
+use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use catalogue::Claim;
@@ -97,6 +98,8 @@ pub(crate) struct Runner<'a> {
     pub(crate) book: Crate,
     /// How long compiling may take.
     pub(crate) patience: Patience,
+    /// The lines with which checks have said that they do not apply.
+    skips: Mutex<Vec<String>>,
     _lock: File,
 }
 
@@ -115,6 +118,7 @@ impl<'a> Runner<'a> {
             folder,
             book,
             patience,
+            skips: Mutex::default(),
             _lock: lock,
         })
     }
@@ -339,6 +343,11 @@ impl<'a> Runner<'a> {
         })
     }
 
+    /// Returns the `skipped:` lines that the tests have printed since the last call.
+    pub(crate) fn take_skips(&self) -> Vec<String> {
+        std::mem::take(&mut self.skips.lock().unwrap_or_else(PoisonError::into_inner))
+    }
+
     fn missing_story(&self, program: &Path) -> Result<Option<&'static str>, Failure> {
         let tests = claims::tests(program)?;
         let mut required = self.chapter.required_stories().iter().copied();
@@ -357,6 +366,9 @@ impl<'a> Runner<'a> {
                 return Outcome::Died("no test ran".into());
             }
             ended.stderr = with_original_paths(&ended.stderr);
+            let skip = ended.stderr.lines().find(|it| it.starts_with("skipped: "));
+            let mut skips = self.skips.lock().unwrap_or_else(PoisonError::into_inner);
+            skips.extend(skip.map(str::to_owned));
             match witness::outcome("\ntest result: ok.", &ended) {
                 Outcome::Fails { .. } if self.is_simulated() => simulation::failure(&ended),
                 outcome => outcome,

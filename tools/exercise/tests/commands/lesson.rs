@@ -78,6 +78,17 @@ fn a_program_that_is_written_differently_passes_and_stays_untouched() {
 }
 
 #[test]
+fn a_check_that_does_not_apply_says_so() {
+    let tiny = with_chapter("01");
+    let skip = "skipped: halving, because the program cannot halve";
+    let check = format!("#[test]\nfn ten_is_doubled() {{ eprintln!({skip:?}); }}");
+    tiny.write("chapters/00-earlier/tests/checks/ten.rs", &check);
+    tiny.write("own/Cargo.toml", MANIFEST);
+    tiny.write("own/src/main.rs", PROGRAM);
+    expect(&tiny, "test 01 own", 0, &[skip]);
+}
+
+#[test]
 fn each_kind_of_failure_is_explained_and_the_difference_is_offered() {
     let tiny = with_chapter("01");
     expect(&tiny, "test 01", 1, &["has no src/main.rs"]);

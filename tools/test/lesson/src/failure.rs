@@ -1,6 +1,7 @@
 //! Reports a failure in words, with the section of the book that explains it.
 
 use std::fmt::Display;
+use std::io::{self, Write};
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 
 /// The same type as the program's own `Result`.
@@ -45,6 +46,12 @@ pub fn claim(section: &'static str, check: impl FnOnce() -> Result) {
     };
     let (chapter, heading) = section.split_once(' ').expect("a chapter and a heading");
     panic!("{why}\nSee \"{heading}\" in chapter {chapter}.");
+}
+
+/// Reports that `check` does not apply to this program or system. `reason` completes "because …".
+pub fn skip(check: &str, reason: &str) {
+    // `eprintln!` would be captured, and hidden when the test passes.
+    _ = io::stderr().write_all(format!("skipped: {check}, because {reason}\n").as_bytes());
 }
 
 /// Fails the current [`claim`] from inside the program, which might ignore an error.
