@@ -150,6 +150,17 @@ jobs:
       - uses: Swatinem/rust-cache@v2
       - run: cargo test-all --locked --no-fail-fast
 
+  workspace:
+    # The lanes run these tests too, but not with the features of all packages at once.
+    name: cargo test --workspace
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+    runs-on: ubuntu-latest
+    timeout-minutes: 120
+    steps:
+      - uses: actions/checkout@v7
+      - run: rustup toolchain install 1.95 --profile minimal && rustup default 1.95
+      - run: cargo test --workspace --locked --no-fail-fast
+
   languages:
     # The lane `teaching` covers Linux, with Debian's old Go. This has current versions.
     name: raft-grader (${{ matrix.os }})

@@ -70,6 +70,7 @@ fn assert_rejected(turn: Turn, what_it_does: &str, advice: &str) {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn the_chapters_loop_is_accepted() {
     if let Err(error) = judge(right) {
         panic!(
@@ -81,6 +82,7 @@ fn the_chapters_loop_is_accepted() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn a_loop_that_stores_no_entries_is_rejected() {
     assert_rejected(
         without_entries,
@@ -90,6 +92,7 @@ fn a_loop_that_stores_no_entries_is_rejected() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn a_loop_that_stores_no_hard_state_is_rejected() {
     assert_rejected(
         without_promises,
@@ -100,6 +103,7 @@ fn a_loop_that_stores_no_hard_state_is_rejected() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn a_loop_that_ignores_configuration_changes_is_rejected() {
     assert_rejected(
         without_changes,
@@ -110,6 +114,7 @@ fn a_loop_that_ignores_configuration_changes_is_rejected() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn a_loop_that_stores_one_entry_per_turn_is_rejected() {
     assert_rejected(
         with_one_entry_a_turn,

@@ -56,6 +56,7 @@ fn elect(seed: u64) -> Election {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn the_fastest_node_waits_for_the_shortest_wait() {
     let predicted: u32 = predict().shortest_wait;
     let seen = SEEDS.map(|seed| elect(seed).ticks).min();
@@ -71,6 +72,7 @@ fn the_fastest_node_waits_for_the_shortest_wait() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn the_slowest_node_waits_for_the_longest_wait() {
     let predicted: u32 = predict().longest_wait;
     let seen = SEEDS.map(|seed| elect(seed).ticks).max();
@@ -86,6 +88,7 @@ fn the_slowest_node_waits_for_the_longest_wait() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn it_leads_the_predicted_term() {
     let (predicted, seen): (u64, _) = (predict().term, elect(1).term);
     assert!(
@@ -97,6 +100,7 @@ fn it_leads_the_predicted_term() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn it_takes_the_predicted_number_of_turns() {
     let (predicted, seen): (usize, _) = (predict().turns, elect(1).turns);
     assert!(
@@ -110,6 +114,7 @@ fn it_takes_the_predicted_number_of_turns() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn its_log_has_the_predicted_length() {
     let (predicted, seen): (u64, _) = (predict().entries, elect(1).entries);
     assert!(

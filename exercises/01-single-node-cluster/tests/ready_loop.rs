@@ -163,6 +163,7 @@ fn check_work_for_many_turns() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn a_single_node_leads_after_its_election_timeout() {
     for seed in 1..=20 {
         let (raft, _, ticks) = leader(seed);
@@ -182,6 +183,7 @@ fn a_single_node_leads_after_its_election_timeout() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn no_work_is_left_when_lead_returns() {
     let (mut raft, storage, _) = leader(1);
     assert!(
@@ -212,6 +214,7 @@ fn no_work_is_left_when_lead_returns() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn the_hard_state_is_stored() {
     let (_, storage, _) = leader(1);
     let stored = storage.hard_state();
@@ -229,6 +232,7 @@ fn the_hard_state_is_stored() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn a_vote_is_stored_before_it_counts() {
     let (mut raft, storage, seen) = watched_node();
     let outcome = lead(&mut raft, &storage, MAX_TICKS);
@@ -246,6 +250,7 @@ fn a_vote_is_stored_before_it_counts() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn a_committed_configuration_change_takes_effect() {
     let (mut raft, storage, _) = leader(1);
     raft.propose(vec![10]).expect("a proposal");
@@ -276,6 +281,7 @@ fn a_committed_configuration_change_takes_effect() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn lead_gives_up_on_a_node_that_can_never_lead() {
     // The node was not bootstrapped and has not joined a cluster, so it has no vote.
     let storage = MemoryStorage::new();

@@ -101,6 +101,7 @@ fn check_log(kind: Kind, log: &[&[u8]]) {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn a_deposit_is_added_to_the_balance() {
     let mut bank = bank();
     bank.apply(&[1, 5]).expect("a deposit");
@@ -114,6 +115,7 @@ fn a_deposit_is_added_to_the_balance() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn a_transfer_moves_money_between_accounts() {
     let mut bank = bank();
     let outcome: Result<(), Refused> = bank.apply(&[1, 2, 30]);
@@ -127,6 +129,7 @@ fn a_transfer_moves_money_between_accounts() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn a_transfer_to_the_same_account_changes_nothing() {
     let mut bank = bank();
     bank.apply(&[1, 1, 30]).expect("account 1 has enough");
@@ -140,6 +143,7 @@ fn a_transfer_to_the_same_account_changes_nothing() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn a_transfer_of_more_than_the_balance_is_refused() {
     for transfer in [[1, 2, 101], [3, 1, 1], [2, 4, 51]] {
         let mut bank = bank();
@@ -162,6 +166,7 @@ fn a_transfer_of_more_than_the_balance_is_refused() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn an_unknown_command_is_refused_and_changes_nothing() {
     let unknown: [&[u8]; 4] = [&[], &[1], &[1, 2, 3, 4], &[1, 2, 3, 4, 5]];
     for command in unknown {
@@ -179,6 +184,7 @@ fn an_unknown_command_is_refused_and_changes_nothing() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn nodes_with_the_same_log_have_the_same_balances() {
     let (mut raft, storage) = start(1).expect("a new node");
     let mut elsewhere = Bank::default();

@@ -67,6 +67,7 @@ fn subjects() -> [Subject; 4] {
 const INDEXES: Range<Index> = 0..9;
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn it_knows_where_it_begins_and_ends() {
     for (name, storage, log) in subjects() {
         let answers: [Index; 2] = [log.first_index(), log.last_index()];
@@ -81,6 +82,7 @@ fn it_knows_where_it_begins_and_ends() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn it_knows_the_term_of_every_entry() {
     for (name, _, log) in subjects() {
         for entry in &log.entries {
@@ -96,6 +98,7 @@ fn it_knows_the_term_of_every_entry() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn it_knows_the_term_before_its_first_entry() {
     for (name, _, log) in subjects() {
         let Place { index, term } = log.dummy;
@@ -110,6 +113,7 @@ fn it_knows_the_term_before_its_first_entry() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn no_longer_and_not_yet_are_different_errors() {
     for (name, storage, log) in subjects() {
         for index in INDEXES {
@@ -127,6 +131,7 @@ fn no_longer_and_not_yet_are_different_errors() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn a_range_is_returned_completely_or_not_at_all() {
     for (name, storage, log) in subjects() {
         let [first, last] = [storage.first_index(), storage.last_index()].map(Result::unwrap);
@@ -164,6 +169,7 @@ fn indexes(answer: MemoryResult<Entries>) -> MemoryResult<Vec<Index>> {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn a_limit_never_stops_replication() {
     let [(name, storage, log), ..] = subjects();
     for limit in [NO_LIMIT, 90, 89, 60, 59, 30, 29, 0] {
@@ -283,6 +289,7 @@ fn bring_up_to_date() -> Fallible<(Index, Index)> {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn an_engine_brings_another_node_up_to_date_from_it() {
     match bring_up_to_date() {
         Ok((here, there)) => assert!(

@@ -132,6 +132,7 @@ fn storage_with(log: &[Id], compacted: u64) -> MemoryStorage {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn entries_that_continue_the_log_are_stored() {
     let log = [(4, 1), (5, 2), (6, 2), (7, 2)];
     let why = "The previous entry matches, so accept the message, and store what is new.";
@@ -142,6 +143,7 @@ fn entries_that_continue_the_log_are_stored() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn other_entries_are_rejected() {
     check((7, 2), &[(8, 2)], None, "Entry 7 is missing: return false.");
     check((6, 3), &[(7, 3)], None, "The leader has another entry 6.");
@@ -149,6 +151,7 @@ fn other_entries_are_rejected() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn conflicting_entries_are_replaced() {
     let log = [(4, 1), (5, 3)];
     check(
@@ -161,6 +164,7 @@ fn conflicting_entries_are_replaced() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn a_late_message_removes_nothing() {
     let why = "Nothing conflicts, and the leader may already have counted your entries 5 and 6.";
     check((3, 1), &[(4, 1)], Some(&LOG), why);
@@ -168,6 +172,7 @@ fn a_late_message_removes_nothing() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn compacted_entries_match() {
     let sent = [(2, 1), (3, 1), (4, 1), (5, 3)];
     let why = "Entries in the snapshot are committed, so they match the leader's.";

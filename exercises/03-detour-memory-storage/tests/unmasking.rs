@@ -89,6 +89,7 @@ fn assert_exposed(wrong: Wrong, operations: &[Operation], advice: &str) {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn the_storage_that_never_truncates_is_exposed() {
     assert_exposed(
         never_cuts_off,
@@ -99,6 +100,7 @@ fn the_storage_that_never_truncates_is_exposed() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn the_storage_that_keeps_no_term_is_exposed() {
     assert_exposed(
         keeps_no_term,
@@ -109,6 +111,7 @@ fn the_storage_that_keeps_no_term_is_exposed() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn the_storage_that_never_exceeds_a_limit_is_exposed() {
     assert_exposed(
         takes_a_limit_at_its_word,
@@ -119,6 +122,7 @@ fn the_storage_that_never_exceeds_a_limit_is_exposed() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn the_storage_that_skips_too_little_is_exposed() {
     assert_exposed(
         skips_too_little,

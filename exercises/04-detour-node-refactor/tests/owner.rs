@@ -230,6 +230,7 @@ fn check_vote(node: &mut Node<Watcher>) -> Result<()> {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn any_state_machine_gets_the_commands() {
     struct Sum(u32);
     impl Machine for Sum {
@@ -257,6 +258,7 @@ fn any_state_machine_gets_the_commands() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn a_message_promises_only_what_is_stored() {
     let scene = RefCell::default();
     let mut node = leader(Watcher::default(), &scene);
@@ -313,6 +315,7 @@ fn a_message_promises_only_what_is_stored() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn the_commit_index_is_stored_before_an_entry_is_applied() {
     for seen in &watched().borrow().seen {
         assert!(
@@ -327,6 +330,7 @@ fn the_commit_index_is_stored_before_an_entry_is_applied() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn messages_are_sent_before_entries_are_applied() {
     let scene = watched();
     let scene = scene.borrow();
@@ -344,6 +348,7 @@ fn messages_are_sent_before_entries_are_applied() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn a_failed_command_is_not_reported_as_applied() {
     let watcher = Watcher::default();
     let scene = Rc::clone(&watcher.0);

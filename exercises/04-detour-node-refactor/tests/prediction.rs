@@ -64,6 +64,7 @@ fn watch() -> (bool, [Vec<u8>; 2]) {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn whether_anybody_notices() {
     let (predicted, (seen, _)): (bool, _) = (predict().is_noticed, watch());
     assert!(
@@ -76,6 +77,7 @@ fn whether_anybody_notices() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn what_b_holds_in_the_end() {
     let (predicted, (_, [_, seen])): (Vec<u8>, _) = (predict().b_holds, watch());
     assert!(
@@ -87,6 +89,7 @@ fn what_b_holds_in_the_end() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn what_a_holds_in_the_end() {
     let (predicted, (_, [seen, _])): (Vec<u8>, _) = (predict().a_holds, watch());
     assert!(

@@ -122,6 +122,7 @@ fn is_done(conclusion: Conclusion) -> bool {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn after_applied_the_client_does_not_ask_again() {
     let (conclusion, asked) = told(&[DONE]);
     assert!(
@@ -138,6 +139,7 @@ fn after_applied_the_client_does_not_ask_again() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn the_named_leader_is_asked_next() {
     let (conclusion, asked) = told(&[dropped(Some(3)), DONE]);
     assert!(
@@ -155,6 +157,7 @@ fn the_named_leader_is_asked_next() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn without_a_leader_it_asks_again() {
     let (conclusion, asked) = told(&[dropped(None), dropped(None), DONE]);
     assert!(
@@ -167,6 +170,7 @@ fn without_a_leader_it_asks_again() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn after_replaced_the_client_asks_again() {
     let (conclusion, asked) = told(&[Outcome::Replaced, DONE]);
     assert!(
@@ -180,6 +184,7 @@ fn after_replaced_the_client_asks_again() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn a_client_that_gives_up_knows_that_nothing_was_done() {
     let (conclusion, asked) = told(&[dropped(None)]);
     assert!(
@@ -264,6 +269,7 @@ fn leader_is_lost(has_crashed: bool) -> Result<(Conclusion, Vec<u8>)> {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn after_unknown_the_client_does_not_ask_again() {
     let (conclusion, commands) = leader_is_lost(true).expect("the nodes keep running");
     assert!(
@@ -285,6 +291,7 @@ fn after_unknown_the_client_does_not_ask_again() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn without_an_answer_the_client_does_not_ask_again() {
     let (conclusion, commands) = leader_is_lost(false).expect("the nodes keep running");
     assert!(

@@ -72,6 +72,7 @@ fn check_logs(kinds: &[Kind], answered: Option<Kind>) {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn every_new_command_is_done() {
     let commands = [[1, 1, 50], [1, 2, 50], [2, 1, 50], [2, 2, 7]];
     let (total, answers) = after(&commands);
@@ -91,6 +92,7 @@ fn every_new_command_is_done() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn an_invalid_command_changes_nothing() {
     let mut machine = Total::default();
     let answers: [Option<u64>; 3] =
@@ -105,6 +107,7 @@ fn an_invalid_command_changes_nothing() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn a_repeated_command_is_applied_once() {
     let commands = [[1, 1, 50], [2, 1, 7], [1, 1, 50]];
     let (total, _) = after(&commands);
@@ -131,6 +134,7 @@ fn a_repeated_command_is_applied_once() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn it_gets_the_same_answer_again() {
     let commands = [[1, 1, 50], [2, 1, 7], [1, 1, 50]];
     let (_, answers) = after(&commands);
@@ -144,6 +148,7 @@ fn it_gets_the_same_answer_again() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn a_late_copy_does_nothing() {
     let commands = [[1, 1, 50], [1, 2, 7], [1, 1, 50]];
     let (total, answers) = after(&commands);
@@ -226,6 +231,7 @@ fn asked_twice(command: [u8; 3]) -> Result<(Outcome, u64)> {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn after_an_unknown_outcome_a_client_can_ask_again() {
     let (answer, total) = asked_twice([1, 1, 50]).expect("the node keeps running");
     assert!(matches!(answer, Outcome::Applied { .. }), "{answer}");

@@ -68,6 +68,7 @@ fn check_on(
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn a_proposal_is_pending_until_it_is_applied() {
     let mut cluster = proposed();
     check(&mut cluster, Pending, "It has not stored the entry yet.");
@@ -95,6 +96,7 @@ fn a_proposal_is_pending_until_it_is_applied() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn another_applied_entry_replaces_it() {
     let mut cluster = proposed();
     elect(&mut cluster, 3, &NODES);
@@ -113,6 +115,7 @@ fn another_applied_entry_replaces_it() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn an_overwritten_entry_can_come_back() {
     let mut cluster = proposed();
     elect(&mut cluster, 1, &[2]);

@@ -40,6 +40,7 @@ fn check(cluster: &mut Cluster, why: &str) {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn it_has_the_state_and_the_voters() {
     check(
         &mut cluster(),
@@ -48,6 +49,7 @@ fn it_has_the_state_and_the_voters() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn it_ends_at_the_last_applied_entry() {
     let mut cluster = cluster();
     cluster.node(1).unwrap().propose(&[20]).unwrap();
@@ -58,6 +60,7 @@ fn it_ends_at_the_last_applied_entry() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn it_has_the_term_of_its_last_entry() {
     let mut cluster = cluster();
     // Without messages, node 1 steps down, and both nodes ask for pre-votes.

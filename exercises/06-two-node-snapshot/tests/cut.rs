@@ -193,6 +193,7 @@ fn check_rule(rule: &str, holds: impl Fn(&Call) -> bool) {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn entries_that_are_not_applied_stay() {
     // `cut_logs` checks each result.
     told((|| {
@@ -218,6 +219,7 @@ fn entries_that_are_not_applied_stay() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn entries_that_all_nodes_have_are_discarded() {
     let kept = told((|| {
         let mut scene = Scene::new(100)?;
@@ -238,6 +240,7 @@ fn entries_that_all_nodes_have_are_discarded() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn a_follower_that_missed_messages_receives_entries() {
     let (snapshots, commands) = told((|| {
         let mut scene = Scene::new(100)?;
@@ -262,6 +265,7 @@ fn a_follower_that_missed_messages_receives_entries() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn a_lost_node_does_not_fill_the_disk() {
     let kept = told((|| {
         let mut scene = Scene::new(10)?;
@@ -282,6 +286,7 @@ fn a_lost_node_does_not_fill_the_disk() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn a_new_node_needs_only_one_snapshot() {
     let (snapshots, commands) = told((|| {
         let mut scene = Scene::new(100)?;

@@ -90,6 +90,7 @@ fn told<T>(outcome: Result<T>) -> T {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn the_new_node_has_the_state() {
     let newcomer = told(newcomer_in_calm_times());
     let commands = newcomer.machine().commands();
@@ -103,6 +104,7 @@ fn the_new_node_has_the_state() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn the_new_node_knows_the_voters() {
     let newcomer = told(newcomer_in_calm_times());
     let voters = newcomer.status().config.conf_state().voters;
@@ -115,6 +117,7 @@ fn the_new_node_knows_the_voters() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn a_command_that_is_not_applied_yet_is_not_lost() {
     let newcomer = told((|| {
         let mut nodes = two_nodes()?;
@@ -139,6 +142,7 @@ fn a_command_that_is_not_applied_yet_is_not_lost() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn a_new_leader_can_send_the_entries_after_it() {
     let (newcomer, given) = told((|| {
         let mut nodes = two_nodes()?;

@@ -66,6 +66,7 @@ fn watch() -> Seen {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn how_far_the_snapshot_goes() {
     let (predicted, seen): (u64, _) = (predict().up_to, watch().snapshot.index);
     assert!(
@@ -78,6 +79,7 @@ fn how_far_the_snapshot_goes() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn which_commands_are_in_it() {
     let (predicted, seen): (Vec<u8>, _) = (predict().commands, watch().snapshot.data);
     assert!(
@@ -88,6 +90,7 @@ fn which_commands_are_in_it() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn which_voters_it_names() {
     let (predicted, seen): (Vec<u64>, _) = (predict().voters, watch().snapshot.conf_state.voters);
     assert!(
@@ -99,6 +102,7 @@ fn which_voters_it_names() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn what_its_log_holds() {
     let (predicted, seen): (Vec<u64>, _) = (predict().log, watch().log);
     assert!(

@@ -7,11 +7,13 @@ const ADVICE: &str = "It needs a node that receives a snapshot when it has alrea
     command, and an assertion about the states.";
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn the_story_passes_on_the_correct_program() {
     assert_passes(snapshot_story);
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn the_story_fails_if_a_snapshot_is_replayed() {
     assert_catches_bug(snapshot_story, ADVICE);
 }

@@ -108,6 +108,7 @@ fn check_requests(checked: Effect) {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn the_first_client_gets_the_lock() {
     let lock = after(&[(7, 100), (8, 105)]);
     let said = describe(&lock);
@@ -120,6 +121,7 @@ fn the_first_client_gets_the_lock() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn the_lock_expires() {
     let lock = after(&[(7, 100), (8, 110)]);
     let said = describe(&lock);
@@ -138,6 +140,7 @@ fn the_lock_expires() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn the_holder_can_keep_the_lock() {
     let lock = after(&[(7, 100), (7, 105), (8, 112)]);
     let said = describe(&lock);
@@ -157,6 +160,7 @@ fn the_holder_can_keep_the_lock() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn a_holder_that_asks_too_late_gets_a_new_number() {
     let lock = after(&[(7, 100), (7, 110)]);
     let said = describe(&lock);
@@ -177,6 +181,7 @@ fn a_holder_that_asks_too_late_gets_a_new_number() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn a_wrong_clock_of_a_client_stops_no_node() {
     const END: u64 = u64::MAX;
     for questions in [
@@ -219,6 +224,7 @@ fn a_wrong_clock_of_a_client_stops_no_node() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn a_snapshot_contains_the_complete_state() {
     let many: Vec<_> = (1..=300).map(|client| (client, client * 10)).collect();
     for questions in [
@@ -252,6 +258,7 @@ fn a_snapshot_contains_the_complete_state() {
 
 /// Node 3 compacts its log after each entry, and restarts from its snapshot each time.
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn all_nodes_agree_on_the_lock() {
     let story = || -> Result<[Lock; 3]> {
         let mut nodes = ByHand::default();

@@ -44,6 +44,7 @@ fn total(requests: &[(u64, u64, u64)]) -> u64 {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn each_command_is_done() {
     let total = total(&[(1, 1, 5), (1, 2, 5), (1, 3, 20)]);
     assert!(
@@ -55,6 +56,7 @@ fn each_command_is_done() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn a_copy_is_ignored() {
     let total = total(&[(1, 1, 5), (1, 1, 5), (1, 2, 20), (1, 2, 20), (1, 2, 20)]);
     assert!(
@@ -65,6 +67,7 @@ fn a_copy_is_ignored() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn a_late_copy_is_ignored() {
     let total = total(&[(1, 1, 5), (1, 2, 20), (1, 1, 5)]);
     assert!(
@@ -76,6 +79,7 @@ fn a_late_copy_is_ignored() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn clients_do_not_affect_each_other() {
     let total = total(&[(1, 1, 5), (1, 2, 20), (2, 1, 100), (3, 1, 1000)]);
     assert!(
@@ -86,6 +90,7 @@ fn clients_do_not_affect_each_other() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn a_snapshot_forgets_no_client() {
     let mut machine = Machine::default();
     apply(&mut machine, &[(1, 1, 5), (2, 1, 100), (1, 2, 20)]);
@@ -113,6 +118,7 @@ fn a_snapshot_forgets_no_client() {
 /// Node 1 is the leader. It sends the command to the others and stops before it can answer. The
 /// client retries.
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn a_client_without_an_answer_can_ask_again() {
     let story = || -> Result<(Option<Outcome>, [u64; 2])> {
         let mut nodes = ByHand::default();

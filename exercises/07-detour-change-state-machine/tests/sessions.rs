@@ -81,6 +81,7 @@ fn add_plain_number(mut state: State, number: u64) -> State {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn different_commands_are_all_added() {
     let why = "Each client has its own serial numbers.";
     check(
@@ -108,6 +109,7 @@ fn different_commands_are_all_added() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn a_copy_changes_nothing() {
     let commands = [[1, 1, 5], [1, 1, 5], [1, 2, 7], [1, 1, 5], [1, 2, 7]];
     let why = "A copy may arrive at once, or after a newer command.";
@@ -126,6 +128,7 @@ fn a_copy_changes_nothing() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn a_restored_state_recognizes_copies() {
     let restored = restarted(&apply(State::default(), &[[1, 1, 5], [2, 1, 7]]));
     let why = "This node started from a snapshot that already included the first two.";
@@ -154,6 +157,7 @@ fn a_restored_state_recognizes_copies() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn the_snapshot_stays_small() {
     let commands: Vec<_> = (1..=1000).map(|serial| [1, serial, 1]).collect();
     let size = apply(State::default(), &commands).snapshot().len();

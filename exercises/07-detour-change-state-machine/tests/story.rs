@@ -7,11 +7,13 @@ const ADVICE: &str = "It needs a sum that does not fit into a byte, a node that 
     sum in a snapshot, and an assertion about the states.";
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn the_story_passes_on_the_correct_program() {
     assert_passes(sum_story);
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn the_story_fails_if_only_one_byte_is_restored() {
     assert_catches_bug(sum_story, ADVICE);
 }

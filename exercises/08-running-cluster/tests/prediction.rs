@@ -71,6 +71,7 @@ fn watch(cut: Cut) -> Fate {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn when_nodes_1_and_2_cannot_reach_each_other() {
     let (predicted, seen) = (predict().between_1_and_2, watch(Cut::Between(1, 2)));
     assert!(
@@ -82,6 +83,7 @@ fn when_nodes_1_and_2_cannot_reach_each_other() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn when_node_1_is_cut_off() {
     let (predicted, seen) = (predict().node_1_alone, watch(Cut::Alone(1)));
     assert!(
@@ -93,6 +95,7 @@ fn when_node_1_is_cut_off() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn when_node_1_cannot_receive() {
     let (predicted, seen) = (predict().node_1_deaf, watch(Cut::Deaf(1)));
     assert!(
@@ -105,6 +108,7 @@ fn when_node_1_cannot_receive() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn when_node_1_cannot_send() {
     let (predicted, seen) = (predict().node_1_mute, watch(Cut::Mute(1)));
     assert!(

@@ -8,11 +8,13 @@ const ADVICE: &str = "It needs a node that restarts from a snapshot, and later t
     that node can do.";
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn the_story_passes_on_the_correct_program() {
     assert_passes(restart_story);
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn the_story_fails_if_a_restart_forgets_the_voters() {
     assert_catches_bug(restart_story, ADVICE);
 }

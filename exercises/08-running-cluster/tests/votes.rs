@@ -131,6 +131,7 @@ fn votes(term: Term) -> Vec<Message> {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn a_second_vote_in_a_term_is_reported() {
     let Complaint { number, words } = complaint(&[
         asks(2, 1, 2),
@@ -159,6 +160,7 @@ fn a_second_vote_in_a_term_is_reported() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn a_repeated_vote_is_counted_once() {
     let Complaint { number, words } = complaint(&[
         asks(2, 1, 2),
@@ -175,6 +177,7 @@ fn a_repeated_vote_is_counted_once() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn a_new_term_is_a_new_vote() {
     let Complaint { number, words } = complaint(&[
         answers(2, 2, 1, true),
@@ -200,6 +203,7 @@ fn a_new_term_is_a_new_vote() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn refusals_and_pre_votes_are_not_votes() {
     let guesses = MessageBody::RequestPreVoteResponse(VoteOutcome::Granted);
     let Complaint { number, words } = complaint(&[
@@ -232,6 +236,7 @@ fn refusals_and_pre_votes_are_not_votes() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn a_candidate_has_voted_for_itself() {
     let Complaint { number, words } =
         complaint(&[asks(3, 2, 1), asks(3, 2, 3), answers(3, 2, 3, true)]);
@@ -340,6 +345,7 @@ fn run<const FORGETS: bool>(seed: u64) -> (Option<String>, Option<Failure>) {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn the_chapters_nodes_are_not_accused() {
     for seed in 0..10 {
         let (complaint, found) = run::<false>(seed);
@@ -358,6 +364,7 @@ fn the_chapters_nodes_are_not_accused() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn nodes_that_forget_their_vote_are_detected() {
     let mut runs = (0..1000).map(|seed| (seed, run::<true>(seed)));
     let first = runs.find(|(_, (complaint, found))| complaint.is_some() || found.is_some());

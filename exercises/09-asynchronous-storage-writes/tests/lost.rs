@@ -214,6 +214,7 @@ fn run(steps: &[Step], promises: Promises) -> Seen {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn the_client_is_told_that_its_command_was_applied() {
     let seen = run(&steps(), Promises::AtOnce);
     assert!(
@@ -225,6 +226,7 @@ fn the_client_is_told_that_its_command_was_applied() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn its_command_is_lost_anyway() {
     let seen = run(&steps(), Promises::AtOnce);
     assert!(
@@ -236,6 +238,7 @@ fn its_command_is_lost_anyway() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn every_step_is_needed() {
     let steps = steps();
     let all = run(&steps, Promises::AtOnce);
@@ -259,6 +262,7 @@ fn every_step_is_needed() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn the_chapters_nodes_lose_nothing_in_the_same_steps() {
     let seen = run(&steps(), Promises::AfterTheWrite);
     assert!(

@@ -220,6 +220,7 @@ fn both(field: fn(Prediction) -> u64) -> (u64, Seen) {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn when_it_is_committed() {
     let (predicted, seen) = both(|prediction| prediction.committed);
     let committed = seen.committed.expect("the command is committed");
@@ -232,6 +233,7 @@ fn when_it_is_committed() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn when_the_first_state_machine_has_it() {
     let (predicted, seen) = both(|prediction| prediction.first_applied);
     let applied = seen.first_applied.expect("the command is applied");
@@ -244,6 +246,7 @@ fn when_the_first_state_machine_has_it() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn when_the_client_has_its_answer() {
     let (predicted, seen) = both(|prediction| prediction.answered);
     let answered = seen.answered.expect("the client gets an answer");
@@ -256,6 +259,7 @@ fn when_the_client_has_its_answer() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn when_the_synchronous_loop_would_answer() {
     let predicted: u64 = predict().answered_synchronously;
     let answered = answered_synchronously().expect("no node fails");

@@ -7,16 +7,19 @@ const ADVICE: &str = "It needs a node that is asked for its vote while its disk 
     and an assertion about who leads.";
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn the_story_passes_on_the_correct_program() {
     assert_passes(disk_story);
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn the_story_fails_if_votes_do_not_wait() {
     assert_catches_bug(disk_story, ADVICE);
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn the_bug_gives_one_term_two_leaders() {
     assert_passes(disk_story);
     assert!(

@@ -374,6 +374,7 @@ fn two_groups_until_timeout(failing: Option<usize>) -> impl Iterator<Item = Run>
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn waiting_writes_share_one_sync() {
     Run::new(&[Entry], Arrival::Together, None).assert_complete();
     let count = |kinds| Run::new(kinds, Arrival::Together, None).syncs.len();
@@ -404,6 +405,7 @@ fn waiting_writes_share_one_sync() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn the_sync_comes_between_persisting_and_handing_back() {
     for run in single_groups(None) {
         run.assert_complete();
@@ -415,6 +417,7 @@ fn the_sync_comes_between_persisting_and_handing_back() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn a_commit_index_needs_no_sync() {
     Run::new(&[CommitIndex], Arrival::Together, None).assert_complete();
     for run in single_groups(None).chain(two_groups_until_timeout(None)) {
@@ -430,6 +433,7 @@ fn a_commit_index_needs_no_sync() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn nothing_is_handed_back_after_a_failed_sync() {
     let run = Run::new(&[Entry], Arrival::Together, Some(0));
     assert!(
@@ -471,6 +475,7 @@ fn nothing_is_handed_back_after_a_failed_sync() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn a_write_does_not_wait_for_the_next() {
     for run in two_groups(None) {
         let Run { case, result, .. } = &run;

@@ -75,6 +75,7 @@ fn delay_after(outage: Duration, seed: u64) -> Duration {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn a_short_interruption_ends_quickly() {
     for (gone, seeds) in [
         (Duration::from_millis(20), SEEDS),
@@ -92,6 +93,7 @@ fn a_short_interruption_ends_quickly() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn a_lost_peer_is_not_called_constantly() {
     for seed in SEEDS {
         let attempts = attempts_per_minute(seed, Duration::ZERO);
@@ -105,6 +107,7 @@ fn a_lost_peer_is_not_called_constantly() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn a_peer_that_comes_back_is_found_within_a_second() {
     for seed in SEEDS {
         let attempts = Caller::new(seed).attempts(HOUR + MINUTE, Duration::ZERO);
@@ -123,6 +126,7 @@ fn a_peer_that_comes_back_is_found_within_a_second() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn nodes_reconnect_at_different_moments() {
     const NODES: u64 = 500;
     let back = MINUTE / 2;
@@ -147,6 +151,7 @@ fn nodes_reconnect_at_different_moments() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn a_peer_that_hangs_up_is_not_called_constantly() {
     let lifetimes = [1, 20, 120, 300].map(Duration::from_millis);
     for (seed, lasts) in SEEDS.flat_map(|seed| lifetimes.map(|lasts| (seed, lasts))) {
@@ -161,6 +166,7 @@ fn a_peer_that_hangs_up_is_not_called_constantly() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn after_a_good_connection_the_pauses_are_short_again() {
     let second_pauses = SEEDS.map(|seed| {
         let mut caller = Caller::new(seed);

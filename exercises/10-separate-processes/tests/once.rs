@@ -31,6 +31,7 @@ fn plain(answers: &[Answer]) -> Vec<Option<u64>> {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn all_different_commands_are_applied() {
     // The same amount twice, and the same serial number from two clients.
     let (answers, sum) = apply(&[command(1, 1, 5), command(1, 2, 5), command(2, 1, 5)]);
@@ -43,6 +44,7 @@ fn all_different_commands_are_applied() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn a_repeated_command_is_applied_once() {
     let again = command(1, 1, 5);
     let (_, sum) = apply(&[again, again, command(2, 1, 1), again]);
@@ -54,6 +56,7 @@ fn a_repeated_command_is_applied_once() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn a_repeated_command_gets_its_first_answer() {
     let again = command(1, 1, 5);
     let (answers, _) = apply(&[again, command(2, 1, 1), again]);
@@ -68,6 +71,7 @@ fn a_repeated_command_gets_its_first_answer() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn a_late_copy_changes_nothing() {
     let commands = [command(1, 1, 5), command(1, 2, 7), command(1, 1, 5)];
     let (answers, sum) = apply(&commands);
@@ -81,6 +85,7 @@ fn a_late_copy_changes_nothing() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn a_node_that_starts_from_a_snapshot_behaves_the_same() {
     let mut machine = Sum::default();
     let again = command(1, 1, 5);
@@ -98,6 +103,7 @@ fn a_node_that_starts_from_a_snapshot_behaves_the_same() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn its_memory_does_not_grow_with_every_command() {
     const COMMANDS: u64 = 20_000;
     let mut machine = Sum::default();

@@ -101,6 +101,7 @@ fn write(path: &Path, bytes: &[u8]) {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn killed_while_it_wrote() {
     let temporary = |node: &Node| node.file.with_extension("raft.tmp");
     compare(
@@ -116,6 +117,7 @@ fn killed_while_it_wrote() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn killed_after_the_rename() {
     compare(
         |prediction| prediction.kill_after_the_rename,
@@ -128,6 +130,7 @@ fn killed_after_the_rename() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn a_file_of_zeros() {
     compare(
         |prediction| prediction.zeros,
@@ -139,6 +142,7 @@ fn a_file_of_zeros() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn a_file_with_a_changed_byte() {
     compare(
         |prediction| prediction.a_changed_byte,
@@ -156,6 +160,7 @@ fn a_file_with_a_changed_byte() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn a_copy_that_is_too_old() {
     compare(
         |prediction| prediction.an_old_copy,

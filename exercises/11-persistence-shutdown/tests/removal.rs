@@ -131,6 +131,7 @@ fn cases() -> Result<Vec<Case>> {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn a_removal_that_loses_the_majority_is_held_back() {
     let mut missed = cases().expect(NO_ERROR);
     missed.retain(|case| {
@@ -152,6 +153,7 @@ fn a_removal_that_loses_the_majority_is_held_back() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn every_other_decision_stays_the_same() {
     for case in cases()
         .expect(NO_ERROR)
@@ -180,6 +182,7 @@ fn every_other_decision_stays_the_same() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn a_healthy_cluster_never_refuses_for_good() {
     for case in cases()
         .expect(NO_ERROR)

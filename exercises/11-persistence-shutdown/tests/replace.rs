@@ -61,6 +61,7 @@ fn is_whole(files: &Files) -> bool {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn a_kill_leaves_the_old_file_or_the_new_one() {
     for killed in 0..=steps() {
         let mut disk = disk().killed_after(killed);
@@ -78,6 +79,7 @@ fn a_kill_leaves_the_old_file_or_the_new_one() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn a_power_failure_leaves_the_old_file_or_the_new_one() {
     for killed in 0..=steps() {
         let mut disk = disk().killed_after(killed);
@@ -97,6 +99,7 @@ fn a_power_failure_leaves_the_old_file_or_the_new_one() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn the_new_file_is_durable_when_replace_returns() {
     let mut disk = disk();
     let replaced = replace(&mut disk, NEW);
@@ -129,6 +132,7 @@ fn the_new_file_is_durable_when_replace_returns() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn files_from_an_earlier_crash_do_no_harm() {
     let long = [NEW, OLD, NEW].concat();
     for killed in 0..=steps() {
@@ -153,6 +157,7 @@ fn files_from_an_earlier_crash_do_no_harm() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn a_failed_step_is_reported_and_not_tried_again() {
     for before in 0..steps() {
         let mut disk = disk().failing_after(before);

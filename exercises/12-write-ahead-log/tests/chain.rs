@@ -33,6 +33,7 @@ fn expect_splice_is_damage(other: [&str; 4], case: &str) {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn an_intact_or_torn_log_is_read_as_before() {
     let records = records(PAYLOADS);
     let (log, last) = (records.concat(), records[..3].concat().len());
@@ -54,6 +55,7 @@ fn an_intact_or_torn_log_is_read_as_before() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn a_missing_record_is_damage() {
     for missing in 0..3 {
         let mut records = records(PAYLOADS).to_vec();
@@ -65,12 +67,14 @@ fn a_missing_record_is_damage() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn records_of_another_log_are_damage() {
     let case = "The fourth record comes from another log, in which it was also the fourth.";
     expect_splice_is_damage(["checkpoint", "add 1", "add 2", "add 3"], case);
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn a_link_covers_all_earlier_records() {
     let case = "The fourth record is from a second log. The logs differ only in an earlier record, \
                 the second.";

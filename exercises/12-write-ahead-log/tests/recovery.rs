@@ -62,6 +62,7 @@ fn shown(file: &[u8]) -> String {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn a_log_after_a_clean_stop_is_read() {
     let (file, begins) = file();
     let end = begins[RECORDS.len()];
@@ -86,6 +87,7 @@ fn a_log_after_a_clean_stop_is_read() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn a_torn_write_is_dropped() {
     let (file, begins) = file();
     let last = begins[3]..begins[4];
@@ -111,6 +113,7 @@ fn a_torn_write_is_dropped() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn a_changed_byte_is_damage() {
     let (file, begins) = file();
     for at in 0..begins[4] {
@@ -140,6 +143,7 @@ fn a_changed_byte_is_damage() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn zeros_in_the_middle_are_damage() {
     let (file, begins) = file();
     for at in (0..begins[3]).step_by(SECTOR) {

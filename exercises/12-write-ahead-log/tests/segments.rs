@@ -23,6 +23,7 @@ const LOG: &str = "The log has five files with ten entries each: file 1 has entr
                    2 has 11 to 20, and so on.";
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn no_entry_is_deleted_that_a_restart_needs() {
     for index in 0..=50 {
         let deleted = to_delete(&segments(), &[durable(index)]);
@@ -49,6 +50,7 @@ fn no_entry_is_deleted_that_a_restart_needs() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn a_snapshot_counts_when_it_is_durable() {
     let unfinished = Snapshot {
         index: 40,
@@ -78,6 +80,7 @@ fn a_snapshot_counts_when_it_is_durable() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn a_crash_between_two_deletions_leaves_no_gap() {
     let deleted = to_delete(&segments(), &[durable(30)]);
     assert!(
@@ -101,6 +104,7 @@ fn a_crash_between_two_deletions_leaves_no_gap() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn all_other_files_are_deleted() {
     for index in 0..=50 {
         let mut deleted = to_delete(&segments(), &[durable(index)]);

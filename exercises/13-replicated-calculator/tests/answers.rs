@@ -18,6 +18,7 @@ fn send(to: &mut Answering, key: &str, command: Command) -> Output {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn new_requests_are_applied() {
     let mut calculator = Answering::default();
     let answers: [Output; 3] = [
@@ -34,6 +35,7 @@ fn new_requests_are_applied() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn a_repeated_request_gets_its_first_answer() {
     let mut calculator = Answering::default();
     let first = send(&mut calculator, "a", Add(5));
@@ -54,6 +56,7 @@ fn a_repeated_request_gets_its_first_answer() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn a_refusal_is_an_answer_too() {
     let mut calculator = Answering::default();
     let _ = send(&mut calculator, "a", Add(10));
@@ -72,6 +75,7 @@ fn a_refusal_is_an_answer_too() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn a_key_belongs_to_one_command() {
     let mut calculator = Answering::default();
     let _ = send(&mut calculator, "a", Add(5));
@@ -86,6 +90,7 @@ fn a_key_belongs_to_one_command() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn the_last_requests_are_remembered() {
     let mut calculator = Answering::default();
     let limit = i64::try_from(LIMIT).expect("the limit fits in an i64");
@@ -116,6 +121,7 @@ fn the_last_requests_are_remembered() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn a_node_that_starts_from_a_snapshot_forgets_the_same() {
     let mut running = Answering::default();
     // The keys do not arrive in alphabetical order.

@@ -28,6 +28,7 @@ fn names() -> Vec<String> {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn every_guest_wins_once() {
     let mut raffle = Raffle::default();
     for name in THREE_GUESTS {
@@ -86,6 +87,7 @@ fn expect_equal_chances(case: &str, entries: &[&str], why: &str) {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn every_guest_can_win_first() {
     let why = "A state machine must not create a random number, but it may use one. The command \
                can carry a random number.";
@@ -93,6 +95,7 @@ fn every_guest_can_win_first() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn entering_again_does_not_change_the_chances() {
     let why = "A client that gets no answer repeats its request, and that must not change the \
                chances.";
@@ -107,6 +110,7 @@ fn entering_again_does_not_change_the_chances() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn all_nodes_have_the_same_winners() {
     let mut nodes = [(); 3].map(|()| Raffle::default());
     for name in names() {
@@ -136,6 +140,7 @@ fn all_nodes_have_the_same_winners() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn a_node_from_a_snapshot_has_the_same_winners() {
     let mut node = Raffle::default();
     for name in names() {

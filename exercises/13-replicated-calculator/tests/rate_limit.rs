@@ -15,6 +15,7 @@ fn accepted(machine: &mut Limited, time: u64, count: usize) -> usize {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn the_eleventh_change_is_refused() {
     let mut machine = Limited::default();
     for expected in 1..=10 {
@@ -39,6 +40,7 @@ fn the_eleventh_change_is_refused() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn a_change_counts_for_sixty_seconds() {
     for (time, room) in [(159, 0), (160, 4), (170, 10)] {
         let mut machine = Limited::default();
@@ -54,6 +56,7 @@ fn a_change_counts_for_sixty_seconds() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn a_refused_command_does_not_count() {
     let mut machine = Limited::default();
     accepted(&mut machine, 100, 1);
@@ -78,6 +81,7 @@ fn a_refused_command_does_not_count() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn a_slow_clock_does_not_open_a_gap() {
     let mut machine = Limited::default();
     accepted(&mut machine, 1000, 1);
@@ -103,6 +107,7 @@ fn a_slow_clock_does_not_open_a_gap() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn a_node_that_starts_from_a_snapshot_refuses_the_same() {
     let mut running = Limited::default();
     accepted(&mut running, 1000, 3);

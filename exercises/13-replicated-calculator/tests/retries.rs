@@ -64,6 +64,7 @@ fn watch(
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn a_command_that_was_never_sent() {
     let predicted: i64 = predict().never_sent;
     let add = request(Command::Add(5), false);
@@ -77,6 +78,7 @@ fn a_command_that_was_never_sent() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn a_command_that_was_committed() {
     let predicted: i64 = predict().committed;
     let add = request(Command::Add(5), false);
@@ -91,6 +93,7 @@ fn a_command_that_was_committed() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn a_retry_with_the_same_key() {
     let predicted: i64 = predict().with_a_key;
     let add = request(Command::Add(5), true);
@@ -104,6 +107,7 @@ fn a_retry_with_the_same_key() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn a_retry_with_another_number() {
     let predicted: i64 = predict().another_number;
     let [add, other] = [5, 7].map(|number| request(Command::Add(number), true));
@@ -117,6 +121,7 @@ fn a_retry_with_another_number() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn a_refusal_that_is_repeated() {
     let predicted: i64 = predict().refused;
     let add = request(Command::Add(i64::MAX), true);

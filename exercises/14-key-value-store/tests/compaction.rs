@@ -86,6 +86,7 @@ fn expect_deletions() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn the_newest_state_stays() {
     for changes in histories() {
         let now = changes[changes.len() - 1].revision;
@@ -103,6 +104,7 @@ fn the_newest_state_stays() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn later_revisions_can_be_read() {
     for changes in histories() {
         for at in 1..=changes[changes.len() - 1].revision {
@@ -122,6 +124,7 @@ fn later_revisions_can_be_read() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn no_change_stays_that_is_not_needed() {
     for changes in histories() {
         for at in 1..=changes[changes.len() - 1].revision {
@@ -147,6 +150,7 @@ fn no_change_stays_that_is_not_needed() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn it_can_stop_at_any_time() {
     for changes in histories() {
         for at in 1..=changes[changes.len() - 1].revision {

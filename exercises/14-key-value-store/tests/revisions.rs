@@ -54,6 +54,7 @@ fn read(store: &Store, key: &'static str, revision: Revision) -> Option<KeyValue
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn a_put_of_the_same_value() {
     let predicted: i64 = predict().same_value;
     let revision = run().1[1];
@@ -66,6 +67,7 @@ fn a_put_of_the_same_value() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn a_deletion_that_finds_nothing() {
     let predicted: i64 = predict().nothing_deleted;
     let revision = run().1[2];
@@ -77,6 +79,7 @@ fn a_deletion_that_finds_nothing() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn a_transaction_with_two_writes() {
     let predicted: i64 = predict().transaction;
     let (store, revisions) = run();
@@ -92,6 +95,7 @@ fn a_transaction_with_two_writes() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn a_key_that_was_deleted_and_written_again() {
     let predicted: i64 = predict().version;
     let version = read(&run().0, "a", 0).expect("the key exists").version;
@@ -103,6 +107,7 @@ fn a_key_that_was_deleted_and_written_again() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn the_past_of_a_deleted_key() {
     let predicted: Option<i64> = predict().past;
     let (store, revisions) = run();

@@ -24,6 +24,7 @@ fn keys(leased: &LeasedStore) -> Vec<String> {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn a_lease_takes_its_keys_with_it() {
     let mut store = store();
     store.apply(Command::Revoke(1));
@@ -48,6 +49,7 @@ fn a_lease_takes_its_keys_with_it() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn the_keys_disappear_in_one_revision() {
     let mut store = store();
     let before = store.store.revision();
@@ -61,6 +63,7 @@ fn the_keys_disappear_in_one_revision() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn a_key_that_was_written_again_stays() {
     for (how, value, before) in [
         ("written with a new value", "new", None),
@@ -92,6 +95,7 @@ fn a_key_that_was_written_again_stays() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn a_lease_that_has_ended_takes_no_keys() {
     let mut store = store();
     store.apply(Command::Revoke(1));

@@ -161,6 +161,7 @@ fn with_large_stack(check: fn()) {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn the_money_is_moved() {
     let mut bank = Bank::new(&[]);
     let has_moved: bool = transfer(&mut bank, "Ann", "Bob", 3);
@@ -173,6 +174,7 @@ fn the_money_is_moved() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn the_sum_is_always_the_same() {
     let mut bank = Bank::new(&[]);
     transfer(&mut bank, "Ann", "Bob", 3);
@@ -186,6 +188,7 @@ fn the_sum_is_always_the_same() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn a_change_of_the_payer_is_not_lost() {
     let mut bank = Bank::new(&[("Ann", 5), ("Eve", 15)]);
     let has_moved = transfer(&mut bank, "Ann", "Bob", 3);
@@ -201,6 +204,7 @@ fn a_change_of_the_payer_is_not_lost() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn a_change_of_the_payee_is_not_lost() {
     let mut bank = Bank::new(&[("Bob", 15), ("Eve", 5)]);
     let has_moved = transfer(&mut bank, "Ann", "Bob", 3);
@@ -215,6 +219,7 @@ fn a_change_of_the_payee_is_not_lost() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn it_tries_again() {
     let mut bank = Bank::new(&[("Ann", 5), ("Eve", 15)]);
     let has_moved = transfer(&mut bank, "Ann", "Bob", 3);
@@ -228,6 +233,7 @@ fn it_tries_again() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn no_balance_is_negative() {
     let mut bank = Bank::new(&[("Ann", 1), ("Eve", 19)]);
     let has_moved = transfer(&mut bank, "Ann", "Bob", 3);

@@ -35,6 +35,7 @@ fn batches(watch: &mut Watch, store: &Store, limit: usize) -> Vec<Vec<Revision>>
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn the_history_arrives_in_batches() {
     let sent = batches(&mut watch(1), &store(&[1; 5]), 2);
     assert!(
@@ -53,6 +54,7 @@ fn the_history_arrives_in_batches() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn a_revision_is_never_split() {
     let batches = batches(&mut watch(1), &store(&[2, 2, 2]), 3);
     assert!(
@@ -64,6 +66,7 @@ fn a_revision_is_never_split() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn a_large_revision_is_sent_anyway() {
     let batches = batches(&mut watch(1), &store(&[1, 3, 1]), 2);
     assert!(
@@ -74,6 +77,7 @@ fn a_large_revision_is_sent_anyway() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn a_watch_never_moves_backwards() {
     let mut watch = watch(5);
     let mut sent = batches(&mut watch, &store(&[1]), 10).concat();

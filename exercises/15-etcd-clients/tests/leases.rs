@@ -22,6 +22,7 @@ fn expect_in_epoch_2(commands: &[Command], expected: &[LeaseId], why: &str) {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn a_lease_ends_when_nobody_renews_it() {
     let alive = after(&[
         Begin(1),
@@ -48,6 +49,7 @@ fn a_lease_ends_when_nobody_renews_it() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn a_renewal_after_the_announcement_wins() {
     let alive = after(&[
         Begin(1),
@@ -66,6 +68,7 @@ fn a_renewal_after_the_announcement_wins() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn a_former_leader_ends_nothing() {
     let alive = after(&[
         Begin(1),
@@ -92,6 +95,7 @@ fn a_former_leader_ends_nothing() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn a_new_leader_gives_all_leases_their_full_time() {
     let alive = after(&[
         Begin(1),
@@ -110,6 +114,7 @@ fn a_new_leader_gives_all_leases_their_full_time() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn a_new_lease_with_the_same_id_lives() {
     let alive = after(&[
         Begin(1),
@@ -128,6 +133,7 @@ fn a_new_lease_with_the_same_id_lives() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn a_new_announcement_replaces_the_old_one() {
     let alive = after(&[
         Begin(1),

@@ -50,6 +50,7 @@ fn watch(from: Option<Revision>, compact: bool) -> Option<usize> {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn a_watch_without_a_revision() {
     let (predicted, reported) = (predict().from_now, watch(None, false));
     assert!(
@@ -61,6 +62,7 @@ fn a_watch_without_a_revision() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn a_watch_from_the_next_revision() {
     let (predicted, reported) = (predict().from_next, watch(Some(4), false));
     assert!(
@@ -72,6 +74,7 @@ fn a_watch_from_the_next_revision() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn a_watch_from_the_revision_of_the_read() {
     let (predicted, reported) = (predict().from_read, watch(Some(3), false));
     assert!(
@@ -83,6 +86,7 @@ fn a_watch_from_the_revision_of_the_read() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn a_watch_that_needs_compacted_changes() {
     let (predicted, reported) = (predict().compacted, watch(Some(4), true));
     assert!(
@@ -95,6 +99,7 @@ fn a_watch_that_needs_compacted_changes() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn a_watch_from_the_compacted_revision() {
     let (predicted, reported) = (predict().at_compacted, watch(Some(5), true));
     assert!(

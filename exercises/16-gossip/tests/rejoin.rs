@@ -19,6 +19,7 @@ fn tell(receiver: &mut Rejoining, node: NodeId, state: State) {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn the_newest_identity_counts() {
     let mut node = Rejoining::new(1, &[1, 2, 3], 0);
     tell(&mut node, 103, State::Alive);
@@ -39,6 +40,7 @@ fn the_newest_identity_counts() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn a_gone_member_is_told_in_each_period() {
     let mut node = Rejoining::new(1, &[1, 2, 3], 0);
     tell(&mut node, 3, State::Gone);
@@ -66,6 +68,7 @@ fn a_gone_member_is_told_in_each_period() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn a_gone_identity_is_replaced_once() {
     let mut node = Rejoining::new(1, &[1, 2, 3], 0);
     for (about, state, expected) in [
@@ -104,6 +107,7 @@ fn run(nodes: &mut [Rejoining], periods: u64, is_split: bool) {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn the_halves_of_a_partition_meet_again() {
     let mut node = Rejoining::new(1, &[1, 2, 3], 0);
     tell(&mut node, 103, State::Gone);

@@ -14,6 +14,7 @@ fn decide(voters: &[(char, Health)], learners: &[(char, Health)]) -> Option<(u64
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn only_a_ready_learner_gets_a_vote() {
     let change = decide(
         &[('a', Ready), ('b', Ready), ('c', Lost)],
@@ -35,6 +36,7 @@ fn only_a_ready_learner_gets_a_vote() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn the_old_voters_need_a_majority() {
     let change = decide(&[('a', Ready), ('b', Away), ('c', Lost)], &[('c', Ready)]);
     assert!(
@@ -57,6 +59,7 @@ fn the_old_voters_need_a_majority() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn half_is_not_a_majority() {
     let change = decide(
         &[('a', Ready), ('b', Ready), ('c', Lost), ('c', Lost)],
@@ -75,6 +78,7 @@ fn half_is_not_a_majority() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn the_zones_stay_balanced() {
     let change = decide(
         &[('a', Ready), ('b', Ready), ('c', Lost)],

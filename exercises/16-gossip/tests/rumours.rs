@@ -30,6 +30,7 @@ fn believe(rumours: &[(State, u16)]) -> Belief {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn the_same_incarnation() {
     let (predicted, actual) = (predict().same, believe(&[(Suspect, 0), (Alive, 0)]));
     assert!(
@@ -40,6 +41,7 @@ fn the_same_incarnation() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn a_newer_incarnation() {
     let (predicted, actual) = (predict().newer, believe(&[(Suspect, 0), (Alive, 1)]));
     assert!(
@@ -50,6 +52,7 @@ fn a_newer_incarnation() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn a_repeated_suspicion() {
     let (predicted, actual) = (
         predict().repeated,
@@ -63,6 +66,7 @@ fn a_repeated_suspicion() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn a_late_refutation() {
     let (predicted, actual) = (
         predict().too_late,

@@ -21,6 +21,7 @@ fn check(logs: [(&[u64], usize); 2], expected: (u64, usize), reason: &str) {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn entries_beyond_the_commit_index_are_kept() {
     let reason = "A follower learns about a commit later than the client does, so entry 3 may have \
                   been acknowledged.";
@@ -33,6 +34,7 @@ fn entries_beyond_the_commit_index_are_kept() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn a_later_term_beats_a_longer_log() {
     let reason = "Member 1 was an isolated leader, and its last three entries were never committed. \
                   Compare the terms of the last entries first, as a voter does.";
@@ -43,6 +45,7 @@ fn a_later_term_beats_a_longer_log() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn within_a_term_the_longer_log_wins() {
     let reason = "Member 2 has all entries of member 1, and one more. The commit index does not say \
                   what a log contains.";

@@ -34,6 +34,7 @@ fn works(member: &mut Member) {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn all_members_are_upgraded_and_the_leader_last() {
     let order = run(cluster(&[Follower, Leader, Follower, Learner]), works);
     assert!(
@@ -44,6 +45,7 @@ fn all_members_are_upgraded_and_the_leader_last() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn a_broken_version_does_not_spread() {
     let members = cluster(&[Follower, Follower, Follower, Follower, Leader]);
     let order = run(members, |member| member.is_ready = false);
@@ -66,6 +68,7 @@ fn a_broken_version_does_not_spread() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn a_restart_never_costs_the_majority() {
     let order = run(cluster(&[Learner, Follower, Leader]), works);
     assert!(
@@ -84,6 +87,7 @@ fn a_restart_never_costs_the_majority() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn a_member_that_is_down_goes_first() {
     for (roles, down) in [
         (&[Leader, Follower, Follower][..], 3),

@@ -32,6 +32,7 @@ fn check(rule: &str, synced: &str, appended: &str, expected: &[&str]) {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn the_length_and_the_bytes_are_independent() {
     let rule = "The file has its old length, or its new one with or without the new bytes.";
     check(rule, "ABCD", "efgh", &["ABCD", "ABCD....", "ABCDefgh"]);
@@ -41,6 +42,7 @@ fn the_length_and_the_bytes_are_independent() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn sectors_arrive_in_any_order() {
     let expected = [
         ".........",
@@ -61,6 +63,7 @@ fn sectors_arrive_in_any_order() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn a_write_can_begin_inside_a_sector() {
     let rule = "Sectors are counted from the start of the file, and synced bytes never change.";
     check(rule, "ABC", "de", &["ABC..", "ABCd.", "ABC.e", "ABCde"]);

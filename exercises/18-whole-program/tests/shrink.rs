@@ -23,6 +23,7 @@ fn contains_in_order(storm: &[Fault], wanted: &[Fault]) -> bool {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn only_the_necessary_faults_remain() {
     let storm = [
         "kill 1",
@@ -43,6 +44,7 @@ fn only_the_necessary_faults_remain() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn a_bug_may_need_no_fault() {
     check(
         "The bug needs no fault at all.",
@@ -54,6 +56,7 @@ fn a_bug_may_need_no_fault() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn one_removal_can_allow_another() {
     let bug = "The bug needs a blackout. Killing only one of nodes 1 and 2 can hide it, so one \
                removal can allow another.";

@@ -38,6 +38,7 @@ fn refused(sessions: &mut Sessions, ids: [u64; 3]) -> Vec<char> {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn an_id_is_never_used_again() {
     for (uses, _) in CASES {
         let (mut sessions, ids) = after(uses);
@@ -55,6 +56,7 @@ fn an_id_is_never_used_again() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn the_least_recently_used_session_expires() {
     for (uses, idle) in CASES {
         let (mut sessions, ids) = after(uses);
@@ -87,6 +89,7 @@ fn the_least_recently_used_session_expires() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn a_node_that_starts_from_a_snapshot_agrees() {
     for (uses, _) in CASES {
         let (original, ids) = after(uses);

@@ -50,6 +50,7 @@ fn rejects(why: &str, bars: &[Bar]) {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn a_read_sees_the_latest_write() {
     accepts("Nothing has happened.", &[]);
     accepts("The register starts at 0.", &[(Read(0), 0, 1)]);
@@ -66,6 +67,7 @@ fn a_read_sees_the_latest_write() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn concurrent_operations_take_effect_in_one_order() {
     accepts(
         "Operations that touch are concurrent.",
@@ -84,6 +86,7 @@ fn concurrent_operations_take_effect_in_one_order() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn an_unanswered_write_takes_effect_at_most_once() {
     let unknown = (Write(1), 2, NEVER);
     accepts(
@@ -105,6 +108,7 @@ fn an_unanswered_write_takes_effect_at_most_once() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn a_long_history_is_checked_quickly() {
     let (running, finished) = mpsc::channel::<()>();
     let checker = thread::spawn(move || {

@@ -32,6 +32,7 @@ fn expect_due(reads: &mut Reads, applied: u64, expected: &[ReadId], case: &str) 
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn waiting_reads_share_a_request() {
     let mut reads = two_in_flight();
     expect_due(&mut reads, 4, &[], "No read has an index yet.");
@@ -48,6 +49,7 @@ fn waiting_reads_share_a_request() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn a_later_read_needs_a_later_request() {
     let mut reads = two_in_flight();
     reads.insert(3);
@@ -65,6 +67,7 @@ fn a_later_read_needs_a_later_request() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn each_read_keeps_its_index() {
     let mut reads = two_in_flight();
     reads.confirm(FIRST, 5);
@@ -77,6 +80,7 @@ fn each_read_keeps_its_index() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn a_lost_request_is_repeated() {
     let mut reads = two_in_flight();
     reads.insert(3);
@@ -89,6 +93,7 @@ fn a_lost_request_is_repeated() {
 }
 
 #[test]
+#[cfg_attr(feature = "skip", ignore = "see `cargo exercise check`")]
 fn a_late_answer_does_not_serve_newer_reads() {
     let mut reads = two_in_flight();
     reads.time_out();

@@ -111,6 +111,7 @@ fn always_gets(expected: &str, executable: &Path, promise: &Promise) -> bool {
 }
 
 #[test]
+#[ignore = "takes minutes; `bash .ci/run bank` runs it"]
 fn our_bank_keeps_every_promise() {
     let _lock = lock();
     let bank = build("ours", solution_with(&[]));
@@ -122,6 +123,7 @@ fn our_bank_keeps_every_promise() {
 }
 
 #[test]
+#[ignore = "takes minutes; `bash .ci/run bank` runs it"]
 fn a_right_bank_with_a_hasty_client_passes_the_scenes_that_pause_clients() {
     let _lock = lock();
     let design: BTreeMap<String, Vec<Replacement>> =
@@ -136,6 +138,7 @@ fn a_right_bank_with_a_hasty_client_passes_the_scenes_that_pause_clients() {
 }
 
 #[test]
+#[ignore = "takes minutes; `bash .ci/run bank` runs it"]
 fn each_mistake_breaks_the_promise_that_teaches_it() {
     let _lock = lock();
     let mut missed = Vec::new();
