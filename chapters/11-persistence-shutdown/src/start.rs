@@ -14,7 +14,8 @@ use super::protocol::{ClusterId, Member, Request};
 use super::{Result, report, server};
 
 const REFUSED: &str = "The cluster has refused this node, so delete its directory.";
-const CHECK_VIA: &str = "Check --via. Only if that is this node's cluster, delete its directory.";
+const IN_DOUBT: &str = "Keep this node's directory: an earlier request may have got through. \
+    To ask again, use `restart --via` with the address of its cluster's leader.";
 const KEEP: &str = "Keep this node's directory: it has been a member.";
 const TIMED_OUT: &str = "Keep this node's directory, and ask again with `restart --via`.";
 const NOT_FOUNDED: &str = "this node has never stored an entry; delete its directory";
@@ -80,7 +81,7 @@ pub async fn run(start: Start) -> Result<()> {
             let was_admitted = disk.storage.last_index()? > 0;
             match via {
                 Some(via) if was_admitted => return rejoin(disk, listener, via).await,
-                Some(via) => join(None, disk.member, via, CHECK_VIA).await?,
+                Some(via) => join(None, disk.member, via, IN_DOUBT).await?,
                 None if was_admitted => {}
                 None if disk.member.id == 1 => return Err(NOT_FOUNDED.into()),
                 None => return Err(NOT_ADMITTED.into()),
@@ -108,11 +109,12 @@ async fn listen(id: NodeId, address: SocketAddr) -> Result<(Member, TcpListener)
 }
 
 /// Asks to be admitted. This request can be repeated even after an unknown outcome.
+/// `advice` is for a refusal of the first attempt.
 async fn join(
     cluster: Option<ClusterId>,
     member: Member,
     via: SocketAddr,
-    advice: &str,
+    mut advice: &str,
 ) -> Result<()> {
     loop {
         match client::try_ask(cluster, via, Request::Join(member)).await {
@@ -121,7 +123,11 @@ async fn join(
                 return Ok(());
             }
             Ok(Outcome::Failed(why)) => return Err(format!("cannot join: {why}\n{advice}").into()),
-            Ok(Outcome::Unknown) => report::print(&format!("no answer through {via}; retrying")),
+            Ok(Outcome::Unknown) => {
+                report::print(&format!("no answer through {via}; retrying"));
+                // A later refusal may come from a member that has not heard of the admission yet.
+                advice = IN_DOUBT;
+            }
             Err(why) => return Err(format!("cannot join: {why}\n{TIMED_OUT}").into()),
         }
         tokio::time::sleep(Duration::from_secs(1)).await;

@@ -2,7 +2,9 @@
 
 mod durable;
 
-use std::fs;
+use std::io::{self, Write};
+use std::net::TcpListener;
+use std::{fs, thread};
 
 use ch11_persistence_shutdown::small;
 use durable::Data;
@@ -112,14 +114,44 @@ fn a_refused_node_is_told_how_to_try_again() {
     let join = ["join", &address, &directory, "--id", "4", "--via", via];
     let (_, refusal) = SMALL.run(&join);
     assert!(refusal.contains("belongs to node 3"), "{refusal}");
-    let again = SMALL.run(&["restart", &directory, "--via", via]).1;
-    for text in [refusal, again] {
-        assert!(text.contains("delete its directory"), "{text}");
-    }
+    assert!(refusal.contains("delete its directory"), "{refusal}");
     fs::remove_dir_all(&directory).expect("a directory");
     // The removal frees the address.
     remove(&nodes[0], 3);
     SMALL.until(&SMALL.join(&join), "voters [1, 2, 4]");
+}
+
+/// Loses the answer to one request, and refuses the others as a member would that has yet to learn
+/// of a removal. Returns its address.
+fn outdated_member() -> String {
+    let listener = TcpListener::bind("127.0.0.1:0").expect("a free port");
+    let address = listener.local_addr().expect("an address").to_string();
+    let refusal = small::protocol::Response::Refused("that still belongs to node 3".into());
+    let refusal = small::wire::encode(&refusal).expect("a small value");
+    let length = u32::try_from(refusal.len()).expect("a small value");
+    let frame = [&length.to_le_bytes()[..], &refusal].concat();
+    thread::spawn(move || {
+        for mut stream in listener.incoming().flatten().skip(1) {
+            stream.write_all(&frame).expect("an open connection");
+            // Closing with the request unread could discard the answer.
+            _ = io::copy(&mut stream, &mut io::sink());
+        }
+    });
+    address
+}
+
+#[test]
+fn a_refusal_after_an_unknown_outcome_does_not_advise_deleting() {
+    let data = Data::new();
+    let (address, directory, via) = (free_address(), data.of(4), outdated_member());
+    let (_, first) = SMALL.run(&["join", &address, &directory, "--id", "4", "--via", &via]);
+    assert!(first.contains("no answer"), "{first}");
+    // This process cannot know what became of the first one's requests.
+    let (_, again) = SMALL.run(&["restart", &directory, "--via", &via]);
+    for text in [first, again] {
+        assert!(text.contains("belongs to node 3"), "{text}");
+        assert!(text.contains("Keep") && !text.contains("delete"), "{text}");
+    }
 }
 
 #[test]
