@@ -43,8 +43,8 @@ pub struct Config {
     ///
     /// Must be greater than `heartbeat_ticks`, and at most 1,000,000.
     ///
-    /// Give every node the same timeout. Make it about ten heartbeat intervals, and several times
-    /// as long as a slow round trip, including the time that a message waits behind others, and the
+    /// Give every node the same timeout. Make it about ten heartbeat intervals, and at least ten
+    /// times a slow round trip, including the time that a message waits behind others, and the
     /// turn and the `fsync` at each end. With a timeout that is too short, no leader lasts.
     pub election_ticks: u32,
     /// The interval in ticks at which a leader sends heartbeats.
@@ -84,11 +84,15 @@ pub struct Config {
     /// The maximum size of the entries in one message. A message can always contain one entry,
     /// whatever its size.
     ///
-    /// If your transport or your storage has a size limit, keep both this value and every proposal
-    /// well below it, to leave room for your encoding. Refuse a larger command before you propose
-    /// it. An entry that cannot be sent blocks all later ones, and the leader is not replaced,
-    /// because its heartbeats still arrive. This setting does not limit the size of a
+    /// If your transport has a size limit, keep both this value and every proposal well below it,
+    /// to leave room for your encoding. Refuse a larger command before you propose it. An entry
+    /// that cannot be sent blocks all later ones, and the leader is not replaced, because its
+    /// heartbeats still arrive. This setting does not limit the size of a
     /// [`Snapshot`](crate::Snapshot).
+    ///
+    /// Nor does it limit an [`AppendWork`](crate::AppendWork), which can hold the entries of many
+    /// messages. If your storage limits the size of a write, keep proposals below that too, and
+    /// split the work into separate writes.
     pub max_message_bytes: u64,
     /// The maximum total size of the entries that have been handed to the state machine but not yet
     /// acknowledged. The last entry handed out may take the total over this limit, so an entry of
