@@ -71,10 +71,11 @@ pub(super) fn prepare(all: &mut Submissions<'_>, options: &GradeOptions) -> Resu
         let is_listed_partner = |it: &Student<'_>| it.works_with(student) && it.row.is_some();
         let what = match student.row {
             None if all.students.iter().any(is_listed_partner) => continue,
-            None => {
+            None => &format!(
                 "matches no row of the class list, or several, so its mark is only in scores.csv. \
-                 If it is the work of a group, use --groups"
-            }
+                 The row needs {}. If it is the work of a group, use --groups",
+                list.key()
+            ),
             Some(_) if is_shared() => "shares its row with another submission. Keep only one",
             Some(row) if list.has_altered(row, &student.platform_id) => {
                 "has lost its leading zeros in the class list, so the platform may not know it. \

@@ -2,6 +2,7 @@
 //!
 //! The book's page "Marks into the gradebook" names the sources of these formats.
 
+use super::moodle;
 use super::sheet::Row;
 use crate::grade::names::{Platform, is_number};
 
@@ -13,6 +14,21 @@ pub(super) struct Layout {
     /// The column with the id that is also in the download's file names.
     pub(super) id: usize,
     pub(super) assignments: Vec<Assignment>,
+    /// Moodle's column "Feedback comments".
+    pub(super) comments: Option<usize>,
+}
+
+impl Layout {
+    /// `recognize` fills in the header's row.
+    pub(super) fn new(platform: Platform, id: usize, assignments: Vec<Assignment>) -> Self {
+        Layout {
+            platform,
+            header: 0,
+            id,
+            assignments,
+            comments: None,
+        }
+    }
 }
 
 #[derive(Clone, Debug)]
@@ -28,65 +44,135 @@ pub(super) struct Assignment {
 /// How many rows may come before the header, such as a title or Excel's `sep=;`.
 const MAX_PREAMBLE: usize = 10;
 
-pub(super) fn recognize(rows: &[Row]) -> Option<Layout> {
-    (0..rows.len().min(MAX_PREAMBLE + 1)).find_map(|header| {
-        let (names, below) = (&rows[header].cells, &rows[header + 1..]);
-        let (platform, id, assignments) = canvas(names, below)
-            .or_else(|| blackboard(names))
-            .or_else(|| moodle(names, below))?;
-        Some(Layout {
-            platform,
-            header,
-            id,
-            assignments,
-        })
+/// The cells of students who are excused, or were not set the assignment.
+const EXCUSED: [&str; 3] = ["ex", "exempt", "n/a"];
+/// The columns that Canvas imports between `ID` and `Section`. It takes only these series.
+const LOGINS: [&[&str]; 5] = [
+    &[
+        "SIS User ID",
+        "SIS Login ID",
+        "Integration ID",
+        "Root Account",
+    ],
+    &["SIS User ID", "SIS Login ID", "Integration ID"],
+    &["SIS User ID", "SIS Login ID", "Root Account"],
+    &["SIS User ID", "SIS Login ID"],
+    &["SIS Login ID"],
+];
+/// Blackboard's column `Username` in several languages.
+const USERNAME: [&str; 4] = [
+    "Username",
+    "Benutzername",
+    "Nom d'utilisateur",
+    "Nombre de usuario",
+];
+pub(super) const RESTORE: &str = "Export it again, and leave its columns as they are";
+
+/// Each row that looks like a platform's header, with the layout or the reason why it has none.
+pub(super) fn recognize(rows: &[Row]) -> impl Iterator<Item = (usize, Result<Layout, String>)> {
+    (0..rows.len().min(MAX_PREAMBLE + 1)).flat_map(|header| {
+        let (top, below) = (&rows[header], &rows[header + 1..]);
+        let layouts = [
+            canvas(&top.cells, below),
+            blackboard(&top.cells),
+            moodle::recognize(top, below),
+        ];
+        (layouts.into_iter().flatten())
+            .map(move |it| (header, it.map(|it| Layout { header, ..it })))
     })
 }
-
-type Columns = (Platform, usize, Vec<Assignment>);
 
 pub(super) fn position(header: &[String], name: &str) -> Option<usize> {
     header.iter().position(|it| it.eq_ignore_ascii_case(name))
 }
 
-/// `Student,ID,…,Section,Raft (4711),…` in every language, above a row `Points Possible`.
-fn canvas(header: &[String], rows: &[Row]) -> Option<Columns> {
-    let id = position(header, "ID")?;
-    position(header, "Section")?;
-    let points = rows
-        .iter()
-        .find(|it| it.cell(id).is_empty() && position(&it.cells, "Points Possible").is_some());
-    let assignments = (0..header.len()).filter_map(|column| {
-        let (name, id) = header[column].strip_suffix(')')?.rsplit_once(" (")?;
-        let maximum = points.map_or("", |it| it.cell(column));
-        // The maximum of a total is "(read only)".
-        (is_number(id) && !maximum.starts_with('(')).then(|| Assignment {
-            column,
-            name: name.to_owned(),
-            id: id.to_owned(),
-            maximum: maximum.to_owned(),
-        })
-    });
-    Some((Platform::Canvas, id, assignments.collect()))
+/// Like `position`, but refuses to choose between two columns.
+pub(super) fn unique(header: &[String], name: &str) -> Result<Option<usize>, String> {
+    match position(header, name) {
+        Some(first) if position(&header[first + 1..], name).is_some() => Err(format!(
+            "has several columns called \"{name}\". Rename those that you have added"
+        )),
+        column => Ok(column),
+    }
 }
 
-/// Refuses a Canvas file in which an assignment comes before a column that identifies the student.
-/// The upload keeps all columns up to those, so it would overwrite that assignment's marks.
-pub(super) fn check_order(layout: &Layout, header: &[String]) -> Result<(), String> {
-    let personal = layout.id.max(position(header, "Section").unwrap_or(0));
+pub(super) fn missing(name: &str) -> String {
+    format!("has no column \"{name}\". {RESTORE}")
+}
+
+pub(super) fn not_in_points(name: &str, maximum: &str) -> String {
+    format!(
+        "must give the maximum of \"{name}\" in points, such as 20 or 1000.00, but has \
+         \"{maximum}\". Have the platform grade the assignment in points, and export again"
+    )
+}
+
+pub(super) fn is_excused(cell: &str) -> bool {
+    EXCUSED.iter().any(|it| it.eq_ignore_ascii_case(cell))
+}
+
+/// `Student,ID,…,Section,Raft (4711),…` in every language, above a row `Points Possible`.
+fn canvas(header: &[String], rows: &[Row]) -> Option<Result<Layout, String>> {
+    let has = |name| position(header, name).is_some();
+    let signs = [has("Student") || has("LastName"), has("ID"), has("Section")];
+    (signs.iter().filter(|it| **it).count() > 1).then(|| {
+        let personal = personal(header)?;
+        let id = position(header, "ID").ok_or_else(|| missing("ID"))?;
+        let points = (rows.iter())
+            .find(|it| it.cell(id).is_empty() && position(&it.cells, "Points Possible").is_some());
+        let assignments = (0..header.len()).filter_map(|column| {
+            let (name, id) = header[column].strip_suffix(')')?.rsplit_once(" (")?;
+            let maximum = points.map_or("", |it| it.cell(column));
+            // The maximum of a total is "(read only)".
+            (is_number(id) && !maximum.starts_with('(')).then(|| Assignment {
+                column,
+                name: name.to_owned(),
+                id: id.to_owned(),
+                maximum: maximum.to_owned(),
+            })
+        });
+        let layout = Layout::new(Platform::Canvas, id, assignments.collect());
+        check_order(&layout, header, personal.into_iter().max().unwrap_or(id))?;
+        if points.is_none() && !layout.assignments.is_empty() {
+            return Err(
+                "has no row \"Points Possible\". Export it again, and keep that row".into(),
+            );
+        }
+        Ok(layout)
+    })
+}
+
+/// The columns that tell Canvas whose row it is, in the only order that it imports.
+pub(super) fn personal(header: &[String]) -> Result<Vec<usize>, String> {
+    let has = |name: &&str| position(header, name).is_some();
+    let names: &[&str] = if has(&"LastName") && !has(&"Student") {
+        &["LastName", "FirstName"]
+    } else {
+        &["Student"]
+    };
+    let logins = LOGINS.into_iter().find(|it| it.iter().all(has));
+    let all = [names, &["ID"], logins.unwrap_or(&[]), &["Section"]].concat();
+    (all.iter())
+        .map(|name| unique(header, name)?.ok_or_else(|| missing(name)))
+        .collect()
+}
+
+/// Refuses an assignment before the column `personal`, which identifies the student. Folders are
+/// matched only with the cells before the first assignment, so that no mark passes for an id.
+fn check_order(layout: &Layout, header: &[String], personal: usize) -> Result<(), String> {
     match layout.assignments.first() {
-        Some(it) if layout.platform == Platform::Canvas && it.column < personal => Err(format!(
-            "has its columns in another order than Canvas exports them: \"{}\" comes before \
-             \"{}\". Export it again, and do not move any columns",
-            header[it.column], header[personal]
+        Some(it) if it.column <= personal => Err(format!(
+            "has its columns in another order than {:?} exports them: \"{}\" comes before \
+             \"{}\". {RESTORE}",
+            layout.platform, header[it.column], header[personal]
         )),
         _ => Ok(()),
     }
 }
 
 /// `Last Name,First Name,Username,…,Raft [Total Pts: 100 Score] |4711`, perhaps translated.
-fn blackboard(header: &[String]) -> Option<Columns> {
-    let assignments = (1..header.len()).filter_map(|column| {
+fn blackboard(header: &[String]) -> Option<Result<Layout, String>> {
+    let assignments = (0..header.len()).filter_map(|column| {
         let (title, id) = header[column].rsplit_once('|')?;
         let (name, points) = title.trim_end().strip_suffix(']')?.rsplit_once('[')?;
         let points = points.split_once(':')?.1.trim();
@@ -102,49 +188,18 @@ fn blackboard(header: &[String]) -> Option<Columns> {
         })
     });
     let assignments: Vec<_> = assignments.collect();
-    let id = position(header, "Username").unwrap_or(2);
-    (assignments.first()?.column > id).then_some((Platform::Blackboard, id, assignments))
-}
-
-/// `Identifier,Full name,…,Grade,Maximum grade,…` above rows that begin with `Participant 57`.
-/// All these words are translated, so the maximum is also known by being the same in every row.
-fn moodle(header: &[String], rows: &[Row]) -> Option<Columns> {
-    let rows: Vec<_> = rows.iter().filter(|it| participant(it).is_some()).collect();
-    let first = rows.first()?;
-    let changed = last_change(header)?;
-    let is_before_maximum = |column: &usize| {
-        let maximum = first.cell(column + 1);
-        let is_mark = |cell: &str| cell.is_empty() || points(cell).is_some();
-        let fits = |it: &&Row| it.cell(column + 1) == maximum && is_mark(it.cell(*column));
-        points(maximum).is_some() && rows.iter().all(fits)
-    };
-    let column = position(header, "Grade")
-        .filter(|it| *it > 0)
-        .or_else(|| (1..changed.saturating_sub(2)).rfind(is_before_maximum))?;
-    let is_scale = position(header, "Scale").is_some();
-    let assignment = Assignment {
-        column,
-        name: header[column].clone(),
-        id: String::new(),
-        maximum: if is_scale {
-            "a scale"
-        } else {
-            first.cell(column + 1)
-        }
-        .to_owned(),
-    };
-    Some((Platform::Moodle, 0, vec![assignment]))
-}
-
-/// Moodle's column "Last modified (grade)", which has brackets in any language.
-pub(super) fn last_change(header: &[String]) -> Option<usize> {
-    header.iter().rposition(|it| it.ends_with([')', '）']))
-}
-
-/// The number of a row that begins with `Participant 57` or `Teilnehmer/in57`.
-pub(super) fn participant(row: &Row) -> Option<&str> {
-    let word = row.cell(0).trim_end_matches(|it: char| it.is_ascii_digit());
-    Some(&row.cell(0)[word.len()..]).filter(|it| !it.is_empty() && !word.is_empty())
+    (!assignments.is_empty() && header.len() > 2).then(|| {
+        let is_english = ["Last Name", "First Name"].map(|it| position(header, it)) != [None; 2];
+        let id = match USERNAME.iter().find(|it| position(header, it).is_some()) {
+            Some(name) => unique(header, name)?.ok_or_else(|| missing(name))?,
+            None if is_english => return Err(missing("Username")),
+            // The download checks this guess: a row gets a mark only if its cell names a submission.
+            None => 2,
+        };
+        let layout = Layout::new(Platform::Blackboard, id, assignments);
+        check_order(&layout, header, id)?;
+        Ok(layout)
+    })
 }
 
 /// Reads `100`, `12,5` or `1,000.00`. Refuses `1,000`, whose meaning depends on the country.

@@ -1,6 +1,7 @@
 //! The class list that Canvas, Moodle or Blackboard exports, and imports again with marks.
 
 mod layout;
+mod moodle;
 mod sheet;
 mod upload;
 
@@ -22,16 +23,6 @@ use crate::failure::Failure;
 const MAX_BYTES: u64 = 16 << 20;
 /// The names of the copy with marks. Blackboard tells tabs from commas by the extension.
 pub(super) const COPIES: [&str; 4] = ["upload.csv", "upload.xls", "upload.tsv", "upload.txt"];
-/// The first word of Moodle's "Draft (not submitted)" in several languages.
-const DRAFT: [&str; 7] = [
-    "Draft",
-    "Borrador",
-    "Bozza",
-    "Brouillon",
-    "Entwurf",
-    "Kladwerk",
-    "Rascunho",
-];
 
 #[derive(Debug)]
 pub(crate) struct ClassList {
@@ -65,19 +56,19 @@ impl ClassList {
     }
 
     fn parse(path: &Path, file: &[u8], column: Option<&str>) -> Result<Self, String> {
+        let mut refusals = Vec::new();
         for sheet in Sheet::readings(file)? {
-            let Some(layout) = layout::recognize(&sheet.rows) else {
+            let layout = layout::recognize(&sheet.rows).find_map(|(header, layout)| {
+                layout.map_err(|why| refusals.push((header, why))).ok()
+            });
+            let Some(layout) = layout else {
                 continue;
             };
             sheet.check_quotes()?;
-            layout::check_order(&layout, &sheet.rows[layout.header].cells)?;
             let assignment = choose(&layout, column)?.clone();
             let Assignment { name, maximum, .. } = &assignment;
             let Some(maximum) = layout::points(maximum).filter(|it| *it > 0.0) else {
-                return Err(format!(
-                    "must give the maximum of \"{name}\" in points, such as 20 or 1000.00, but has \
-                     \"{maximum}\". Have the platform grade the assignment in points, and export again"
-                ));
+                return Err(layout::not_in_points(name, maximum));
             };
             return Ok(ClassList {
                 path: path.to_owned(),
@@ -87,10 +78,27 @@ impl ClassList {
                 maximum,
             });
         }
+        // A student's row may resemble a header too, but the real one comes first.
+        if let Some((_, why)) = refusals.into_iter().min_by_key(|it| it.0) {
+            return Err(why);
+        }
         Err("is not a gradebook of Canvas or Blackboard, or a grading worksheet of Moodle, with an \
              assignment that is graded in points. In Moodle, download the worksheet from the \
              assignment, not from the gradebook"
             .to_owned())
+    }
+
+    fn header(&self) -> &[String] {
+        &self.sheet.rows[self.layout.header].cells
+    }
+
+    /// What the list must have for a submission to find its row, in words.
+    pub(super) fn key(&self) -> String {
+        let column = self.sheet.rows[self.layout.header].cell(self.layout.id);
+        match self.layout.platform {
+            Platform::Moodle => format!("its id in the column \"{column}\", and a \"Full name\""),
+            _ => format!("its id in the column \"{column}\""),
+        }
     }
 
     pub(super) fn name_of_copy(&self) -> &'static str {
@@ -105,7 +113,7 @@ impl ClassList {
         let rows = self.sheet.rows.iter().enumerate();
         rows.skip(self.layout.header + 1).filter_map(|(at, row)| {
             let id = match self.layout.platform {
-                Platform::Moodle => layout::participant(row)?,
+                Platform::Moodle => moodle::participant(row)?,
                 _ => row.cell(self.layout.id),
             };
             (!id.is_empty()).then_some((at, row, id))
@@ -122,12 +130,21 @@ impl ClassList {
         match sender.platform {
             other if other != self.layout.platform => None,
             // The folder of a group has the group's number, which may also be a participant's.
-            Platform::Moodle => self.only_row(|row, id| {
-                id == sender.id && (0..2).any(|it| is_same_name(sender.name, row.cell(it)))
-            }),
+            Platform::Moodle => {
+                self.only_row(|row, id| id == sender.id && self.has_name(row, sender.name))
+            }
             _ => (self.only_row(|_, id| id.eq_ignore_ascii_case(sender.id)))
                 .or_else(|| self.only_row(|_, id| has_lost_zeros(id, sender.id))),
         }
+    }
+
+    /// Moodle puts the name into one of the first two columns. Elsewhere, it counts only if no other
+    /// row has it, because it might be the name of a group.
+    fn has_name(&self, row: &Row, name: &str) -> bool {
+        row.cells.iter().enumerate().any(|(column, cell)| {
+            is_same_name(name, cell)
+                && (column < 2 || self.only_row(|it, _| it.cell(column) == cell).is_some())
+        })
     }
 
     /// The row for a folder that is named after a student: by id, name, login or mail address.
@@ -148,12 +165,8 @@ impl ClassList {
 
     /// Whether Moodle says that this row's student has not submitted the files yet.
     pub(super) fn is_draft(&self, row: usize) -> bool {
-        let cells = self.sheet.rows[row]
-            .cells
-            .iter()
-            .take(self.assignment.column);
-        let mut words = cells.filter_map(|it| it.split_once(" ("));
-        self.layout.platform == Platform::Moodle && words.any(|it| DRAFT.contains(&it.0))
+        self.layout.platform == Platform::Moodle
+            && moodle::is_draft(self.header(), &self.sheet.rows[row], self.assignment.column)
     }
 
     /// The student of this row, as the platform would name them in a download.
@@ -257,5 +270,7 @@ fn is_same_name(of_file: &str, listed: &str) -> bool {
             && words.all(|it| is_found(it) || !it.contains(|it: char| it.is_ascii_alphabetic()))
 }
 
+#[cfg(test)]
+mod edited;
 #[cfg(test)]
 mod tests;

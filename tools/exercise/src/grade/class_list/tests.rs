@@ -158,6 +158,10 @@ fn a_file_that_cannot_be_filled_in_names_the_cause() {
         (export(2, "").replace("Maximum grade", "Scale"), "a scale"),
         (export(4, "").replace("Score", "Letter"), "9 Letter"),
         ("PK\u{3}\u{4}\u{14}\0".into(), "save it as CSV"),
+        (
+            "First,Last,ID number,Raft (Real),Downloaded\nAnna,Berg,s17,-,1790000000\n".into(),
+            "not from the gradebook",
+        ),
         ("name,mark\nanna,\n".into(), "is not a gradebook"),
     ] {
         let error = parse(file, None).unwrap_err();

@@ -5,12 +5,8 @@
 
 use std::collections::BTreeMap;
 
+use super::moodle::{COMMENT, is_our_comment};
 use super::{ClassList, Platform, layout};
-
-/// The cells of students who are excused, or were not set the assignment.
-const EXCUSED: [&str; 3] = ["ex", "exempt", "n/a"];
-/// How our comment in Moodle begins and ends. Any other comment is the teacher's.
-const COMMENT: (&str, &str) = ("Checks passed: ", ". The feedback file has the details.");
 
 /// What grading says about a student.
 #[derive(Clone, Debug)]
@@ -38,7 +34,7 @@ impl ClassList {
             };
             let old = row.cell(column);
             match marks.get(&at) {
-                _ if EXCUSED.contains(&&*old.to_lowercase()) => report("Unchanged, excused", ""),
+                _ if layout::is_excused(old) => report("Unchanged, excused", ""),
                 None | Some(Mark::NotHandedIn) => report("Unchanged, not handed in", ""),
                 Some(Mark::Draft) => report("Unchanged, only a draft", ""),
                 Some(Mark::NotGraded) => report("Unchanged, NOT GRADED", ""),
@@ -49,11 +45,11 @@ impl ClassList {
                         report("Replaced an earlier mark", &format!(", {old} with {new}"));
                     }
                     cells.insert((at, column), new);
-                    let Some(comments) = self.comments() else {
+                    let Some(comments) = self.layout.comments else {
                         continue;
                     };
                     let (comment, (start, end)) = (row.cell(comments), COMMENT);
-                    if comment.is_empty() || comment.starts_with(start) && comment.ends_with(end) {
+                    if comment.is_empty() || is_our_comment(comment) {
                         cells.insert((at, comments), format!("{start}{summary}{end}"));
                     } else {
                         report("Kept your comment", "");
@@ -69,6 +65,15 @@ impl ClassList {
             self.assignment.name,
             self.maximum
         )];
+        if self.layout.platform == Platform::Moodle {
+            lines.push(match self.layout.comments {
+                Some(it) => {
+                    let name = self.sheet.rows[self.layout.header].cell(it);
+                    format!("The comments are in \"{name}\".")
+                }
+                None => "No comments were written: no column is clearly Moodle's for them.".into(),
+            });
+        }
         lines.extend((exceptions.iter()).map(|(what, who)| format!("{what}: {}", who.join("; "))));
         match self.layout.platform {
             Platform::Canvas => (self.excerpt(&cells).into_bytes(), lines),
@@ -76,32 +81,23 @@ impl ClassList {
         }
     }
 
-    /// Moodle's column "Feedback comments", if the assignment has it.
-    fn comments(&self) -> Option<usize> {
-        let header = &self.sheet.rows[self.layout.header].cells;
-        let column = match &*self.assignment.name {
-            "Grade" => layout::position(header, "Feedback comments")?,
-            _translated => layout::last_change(header)? + 1,
-        };
-        let exists = (self.assignment.column + 1..header.len()).contains(&column);
-        (self.layout.platform == Platform::Moodle && exists).then_some(column)
-    }
-
     /// Canvas imports every cell, even an empty one, over whatever was entered since the export. So
     /// its file has only the new marks, and the columns that say whose they are.
     fn excerpt(&self, marks: &BTreeMap<(usize, usize), String>) -> String {
-        let (header, column) = (self.layout.header, self.assignment.column);
-        let section = layout::position(&self.sheet.rows[header].cells, "Section");
-        let rows = self.sheet.rows.iter().enumerate().skip(header);
-        let lines = rows.filter_map(|(at, row)| {
-            let is_heading =
-                at == header || layout::position(&row.cells, "Points Possible").is_some();
-            let mark = marks.get(&(at, column)).map(String::as_str);
-            let last = mark.or(is_heading.then(|| row.cell(column)))?;
-            let personal = (0..=section?.max(self.layout.id)).map(|it| row.cell(it));
-            Some(self.sheet.line(personal.chain([last])))
-        });
-        lines.collect()
+        let column = self.assignment.column;
+        // The list would have been refused without these columns.
+        let personal = layout::personal(self.header()).unwrap_or_default();
+        let line = |at: usize, last: &str| {
+            let cells = personal.iter().map(|it| self.sheet.rows[at].cell(*it));
+            self.sheet.line(cells.chain([last]))
+        };
+        // Canvas knows this row by its first cell.
+        let blanks = personal.iter().skip(1).map(|_| "");
+        let points = ["Points Possible"].into_iter().chain(blanks);
+        let mut file = line(self.layout.header, &self.header()[column]);
+        file += &self.sheet.line(points.chain([&*self.assignment.maximum]));
+        file.extend(marks.iter().map(|(at, mark)| line(at.0, mark)));
+        file
     }
 
     /// A share of the points, in words.
