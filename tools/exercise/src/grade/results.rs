@@ -49,10 +49,11 @@ pub(super) fn prepare(all: &mut Submissions<'_>, options: &GradeOptions) -> Resu
         && all.students.iter().all(|it| it.row.is_none())
     {
         return Err(Failure::Failed(format!(
-            "no submission, such as {}, belongs to a row of the class list. Are both from the same \
-             assignment? Name your own folders after the students' logins. \
+            "no submission, such as {}, belongs to a row of the class list, which needs {}. \
+             Are both from the same assignment? Name your own folders after the students' logins. \
              The work of groups needs --groups. Canvas's anonymous grading is not supported",
-            table::shown(&first.id)
+            table::shown(&first.id),
+            list.key()
         )));
     }
     if all.students.iter().any(is_of_group) {

@@ -247,6 +247,8 @@ fn any_column_may_be_moved_anywhere() {
         if export.text.contains('#') {
             whole = with_column(whole, 3, "Phone", ["", ""]);
         }
+        let reversed = whole.iter().map(|it| it.iter().rev().cloned().collect());
+        export.check(&reversed.collect());
         let width = whole[0].len();
         for (from, to) in (0..width).flat_map(|from| (0..width).map(move |to| (from, to))) {
             let mut table = whole.clone();

@@ -94,9 +94,11 @@ pub(super) fn recognize(top: &Row, rows: &[Row]) -> Option<Result<Layout, String
     } else {
         let changed = last_change(header, rows)?;
         let students = students(rows, changed);
-        // The export of Moodle's whole gradebook has brackets too, but neither of these.
-        let is_worksheet = students.iter().any(|it| participant(it).is_some())
-            || (0..changed).any(|it| is_maximum(&students, it));
+        // The export of Moodle's whole gradebook has brackets too, but its only constant is the
+        // time of the download, in ten digits.
+        let is_points = |it| is_maximum(&students, it) && students[0].cell(it).len() < 10;
+        let is_worksheet =
+            students.iter().any(|it| participant(it).is_some()) || (0..header.len()).any(is_points);
         is_worksheet.then(|| deduce(header, &students, changed))?
     };
     Some(columns.and_then(|it| check(header, rows, &it)))
