@@ -92,7 +92,7 @@ pub struct Config {
     ///
     /// Nor does it limit an [`AppendWork`](crate::AppendWork), which can hold the entries of many
     /// messages. If your storage limits the size of a write, keep proposals below that too, and
-    /// split the work into separate writes.
+    /// split the work into separate writes, under the conditions that its documentation gives.
     pub max_message_bytes: u64,
     /// The maximum total size of the entries that have been handed to the state machine but not yet
     /// acknowledged. The last entry handed out may take the total over this limit, so an entry of

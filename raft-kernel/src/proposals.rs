@@ -34,9 +34,10 @@ use crate::{Index, NodeId, Term};
 /// when a snapshot covers its index. Retry it then only if the state machine recognizes repeated
 /// commands. Once one attempt is unknown, a later attempt's failure does not settle it.
 ///
-/// To recognize them, either keep each request's unique key for longer than any retry can take to
-/// arrive, or use sessions. With sessions, the cluster hands out the ids, never reuses one, and
-/// refuses an id that it does not know. The client reports such a refusal as unknown.
+/// To recognize repeated commands, give each request a unique key, which the state machine keeps
+/// for longer than any retry can take to arrive. Or use sessions: the cluster hands out session
+/// ids, never reuses one, and refuses an id that it does not know. The client reports such a
+/// refusal as unknown.
 ///
 /// This node may never learn the outcome of a proposal, so give each request a deadline, after
 /// which the client hears "unknown" and can turn to another node.

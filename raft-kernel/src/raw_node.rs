@@ -273,8 +273,9 @@ impl<S: Storage> RawNode<S> {
     /// configuration's voters, not counting that node, have applied the change and have made its
     /// commit index [durable](RawNode::apply_conf_change). With a joint configuration, they must
     /// also have applied the change that leaves it. Otherwise, they may still need that node's
-    /// vote, and have no leader until it returns with its storage. With only one or two voters,
-    /// this rule cannot be met: if you switch one off, the cluster has no leader until it returns.
+    /// vote, and have no leader until it returns with its storage. If the new configuration has
+    /// only one or two voters, it needs each of them: switch one of those off, and the cluster has
+    /// no leader until it returns.
     ///
     /// A node that has [lost entries](Error::LostEntries) must stay off even so. If the others have
     /// no majority without it, wait for a voter that can return with its storage. Only if none can,

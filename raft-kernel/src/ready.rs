@@ -93,8 +93,8 @@ fn move_all(messages: &mut Vec<Message>, outbox: &mut Vec<Message>) {
 /// 1. The snapshot. Once it is durable, remove the old log. Do that in one atomic step, or go from
 ///    the newest entry to the oldest and make each removal durable before the next.
 /// 2. The removal of the entries that are being replaced; see [`entries`](AppendWork::entries).
-/// 3. The new entries. A crash may cut them short, but [recovery](crate::RawNode::new) must leave
-///    no gap.
+/// 3. The new entries, in one write or in several, oldest first. A crash may cut them short, but
+///    [recovery](crate::RawNode::new) must leave no gap.
 /// 4. The hard state, in one atomic piece.
 ///
 /// Steps 3 and 4 must be one atomic write if
