@@ -1,8 +1,8 @@
 //! The named scenarios.
 //!
-//! A scenario steers the cluster towards a situation and leaves the verdict to the judge. It
-//! demands nothing of its own: if an engine's design avoids the situation, the scenario goes on
-//! regardless. Each is followed by a recovery of the whole cluster.
+//! A scenario steers the cluster towards a situation and leaves the verdict to the judge, or to a
+//! wait for progress. If an engine's design avoids the situation, the scenario goes on regardless.
+//! Each is followed by a recovery of the whole cluster.
 
 mod redirects;
 mod steps;
@@ -232,14 +232,25 @@ fn commands(sim: &mut Sim<'_>) -> Verdict {
     sim.elect_despite_clients()?;
     let leader = sim.recover(&[1, 2, 3])?;
     sim.write(leader, 5)?;
-    sim.write(leader % 3 + 1, 1)
+    sim.write(leader % 3 + 1, 1)?;
+    sim.finish(&[1, 2, 3])?;
+    sim.start_over(0)?;
+    sim.lead(1, &[1, 2])?;
+    sim.await_commit_under_load(1, 2)
 }
 
 fn catch_up(sim: &mut Sim<'_>) -> Verdict {
     sim.lead(1, &[1, 2])?;
     sim.write(1, 4)?;
     sim.lead(2, &[2, 3])?;
-    sim.recover(&[2, 3]).map(drop)
+    sim.recover(&[2, 3])?;
+    sim.finish(&[1, 2, 3])?;
+    // This time, no new command prompts the repair.
+    sim.start_over(0)?;
+    sim.lead(1, &[1, 2])?;
+    sim.write(1, 2)?;
+    sim.elect(2, &[2, 3])?;
+    sim.await_repair(2, 3)
 }
 
 fn no_majority(sim: &mut Sim<'_>) -> Verdict {
@@ -256,6 +267,7 @@ fn diverging_logs(sim: &mut Sim<'_>) -> Verdict {
     sim.lead(3, &[2, 3])?;
     sim.connect(&[&[1, 3]]);
     sim.settle()?;
+    sim.await_repair(3, 1)?;
     sim.finish(&[1, 2, 3])?;
     // The log of n2 conflicts at the previous entry, is too short, or conflicts with a new one.
     // The order matters: with few entries per message, n1 never sends all of three commands, and

@@ -14,6 +14,7 @@ mod probe;
 mod repair;
 mod traffic;
 mod waits;
+mod workload;
 
 use course_api::NodeId;
 

@@ -187,9 +187,15 @@ impl Simulation<'_> {
                 )),
             )
         } else {
-            let mistake = "The follower accepts nothing. After a refusal, the leader must lower \
-                           next_index. A wrong hint prevents that, and so does a match_index that \
-                           the follower has not acknowledged in this term.";
+            let mistake = if append.entries.is_empty() {
+                "After a refusal, the leader must lower next_index and send the entries from there \
+                 on, even if the request was a heartbeat and it has nothing new to send (R5). If it \
+                 tries to, check the follower's hint, and that match_index is reset in each term."
+            } else {
+                "The follower accepts nothing. After a refusal, the leader must lower next_index. A \
+                 wrong hint prevents that, and so does a match_index that the follower has not \
+                 acknowledged in this term."
+            };
             let fault = format!("repeats prev_log_index {previous}, which n{node} has refused");
             (mistake, Clue::sender_of(request, &fault).and([response]))
         };
