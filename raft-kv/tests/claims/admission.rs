@@ -441,3 +441,22 @@ async fn a_learner_sends_its_own_data_once_its_leader_has_lost_the_majority() {
     crate::backups::snapshot(&c).await;
     assert_eq!(c.metric("raft_kv_local_backups_total").await, Some(1.0));
 }
+
+#[tokio::test]
+async fn a_latecomer_with_join_waits_for_a_majority_and_completes_it_with_the_list() {
+    let sandbox = Sandbox::new();
+    let [mut a, mut b, mut c] = sandbox.listed("");
+    tokio::join!(a.start(), b.start());
+    a.put("key", "value").await;
+    a.kill();
+
+    let listed = c.options.clone();
+    let (own, _) = listed.split_once("--initial-cluster").unwrap();
+    c.options = format!("{own} --join http://{}", b.client);
+    c.spawn();
+    c.logged("`Builder::bootstrap_with`").await;
+    c.kill();
+    c.options = listed;
+    c.start().await;
+    assert_eq!(c.all_at(0).await.unwrap().count, 1);
+}

@@ -8,6 +8,7 @@
 //! is reserved for its address. A node takes a vacant seat without a quorum, because it may be the
 //! one that completes the quorum. A seat is not vacant if the [`Charter`] names its holder, or if
 //! any member has heard from its node, because a successor would have forgotten that node's votes.
+//! Those members may all be down, so a node that was only told to join gets its seat through the log.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -170,6 +171,8 @@ pub(crate) enum Verdict {
     TakeSeat(NodeId),
     /// It asks a member to add it through the log.
     Ask,
+    /// It asks like that although its seat seems vacant, because it may have lost its directory.
+    AskForSeat,
     /// It asks the members again.
     Wait,
     /// It stays out, for this reason.
@@ -245,6 +248,7 @@ impl Findings {
         };
         match view.open_seats.iter().find(is_vacant) {
             Some(_) if self.is_incomplete => return Verdict::Wait,
+            Some(_) if intent == Intent::Join && listed.is_empty() => return Verdict::AskForSeat,
             Some(seat) => return Verdict::TakeSeat(*seat),
             None => {}
         }

@@ -401,16 +401,18 @@ impl Host for Membership {
             return JoinAnswer::Later(error.to_string());
         }
         let mut others = self.shared.borrow().at_address_of(&request.member);
+        // While this request was waiting for a majority, its node may have taken its seat.
+        let address = &request.member.address;
+        others.extend(self.shared.borrow().admissions.reserved_at(address));
         let moves = self.planned_moves().into_iter();
-        others.extend(moves.filter_map(|(id, to)| (to == request.member.address).then_some(id)));
+        others.extend(moves.filter_map(|(id, to)| (to == *address).then_some(id)));
         // A member also sends this request, to find out whether it was removed. It names its id.
         if request.id.is_none() && !others.is_empty() {
             let reachable = self.reachable().await;
             if let Some(other) = others.iter().find(|other| reachable.contains(other)) {
                 return JoinAnswer::Later(format!(
-                    "node {other} has the address {}, and is running. Each node needs its own \
-                     address",
-                    request.member.address
+                    "node {other} has the address {address}, and is running. Each node needs its \
+                     own address"
                 ));
             }
         }
@@ -461,6 +463,27 @@ impl Host for Membership {
 mod tests {
     use super::*;
 
+    /// Returns a membership with this state, the requests that it sends, and the state's sender,
+    /// which must outlive the test.
+    fn membership_with(
+        state: SharedState,
+    ) -> (
+        Membership,
+        mpsc::Receiver<Control>,
+        watch::Sender<SharedState>,
+    ) {
+        let (control, requests) = mpsc::channel(1);
+        let (publisher, shared) = watch::channel(state);
+        let membership = Membership {
+            cluster: 1,
+            asks_for_vote: true,
+            policy: Arc::default(),
+            control,
+            shared,
+        };
+        (membership, requests, publisher)
+    }
+
     #[tokio::test]
     async fn a_node_that_is_being_replaced_does_not_ask_to_become_a_voter_again() {
         let member = Member {
@@ -477,19 +500,11 @@ mod tests {
             (BTreeMap::from([(2, member.clone())]), joint),
             (BTreeMap::new(), ConfState::of_voters([1, 4])),
         ] {
-            let (control, mut requests) = mpsc::channel(1);
-            let shared = SharedState {
+            let (membership, mut requests, _publisher) = membership_with(SharedState {
                 members,
                 conf_state,
                 ..SharedState::default()
-            };
-            let membership = Membership {
-                cluster: 1,
-                asks_for_vote: true,
-                policy: Arc::default(),
-                control,
-                shared: watch::channel(shared).1,
-            };
+            });
             let promoted = membership.promote(2, &member, None).await;
             assert!(matches!(promoted, Err(Error::NotDone(_))), "{promoted:?}");
             assert!(requests.try_recv().is_err(), "nothing was proposed");
@@ -502,19 +517,11 @@ mod tests {
             address: address.to_owned(),
             incarnation,
         };
-        let (control, mut requests) = mpsc::channel(1);
-        let (_shared, shared) = watch::channel(SharedState {
+        let (membership, mut requests, _publisher) = membership_with(SharedState {
             members: BTreeMap::from([(3, member("old:1", 3))]),
             highest_id: 3,
             ..SharedState::default()
         });
-        let membership = Membership {
-            cluster: 1,
-            asks_for_vote: true,
-            policy: Arc::default(),
-            control,
-            shared,
-        };
         let first_change = async {
             loop {
                 match requests.recv().await.expect("the membership has a sender") {
@@ -541,16 +548,39 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_change_that_was_proposed_may_commit_although_it_is_no_longer_wanted() {
-        let (control, _requests) = mpsc::channel(1);
-        let (_shared, shared) = watch::channel(SharedState::default());
-        let membership = Membership {
-            cluster: 1,
-            asks_for_vote: true,
-            policy: Arc::default(),
-            control,
-            shared,
+    async fn a_node_that_has_taken_its_seat_is_not_added_again_by_its_earlier_request() {
+        let mut state = SharedState {
+            conf_state: ConfState::of_voters([1, 2, 3]),
+            highest_id: 3,
+            ..SharedState::default()
         };
+        state.admissions.reserved.insert(3, "c:1".to_owned());
+        let (membership, mut requests, _publisher) = membership_with(state);
+        let first_change = async {
+            loop {
+                match requests.recv().await.expect("the membership has a sender") {
+                    Control::Addresses(answer) => _ = answer.send(vec![(3, "c:1".to_owned())]),
+                    Control::Reachable(answer) => _ = answer.send(BTreeSet::from([2, 3])),
+                    Control::CatchUp(answer) => _ = answer.send(Ok(())),
+                    Control::Change(change) => return change,
+                    _ => {}
+                }
+            }
+        };
+        let member = Member {
+            address: "c:1".to_owned(),
+            incarnation: 3,
+        };
+        let answer = tokio::select! {
+            change = first_change => panic!("proposed {change:?}"),
+            answer = membership.join(JoinRequest { id: None, member }) => answer,
+        };
+        assert!(matches!(answer, JoinAnswer::Later(_)), "{answer:?}");
+    }
+
+    #[tokio::test]
+    async fn a_change_that_was_proposed_may_commit_although_it_is_no_longer_wanted() {
+        let (membership, _requests, _publisher) = membership_with(SharedState::default());
         let mut once = Some(ConfChange::single(Change::Remove(2)));
         let next = |_: &SharedState| once.take().map(Some).ok_or("no majority".to_owned());
         let result = membership.propose_until(next).await;
@@ -559,19 +589,11 @@ mod tests {
 
     #[tokio::test]
     async fn a_member_that_has_not_heard_of_a_node_does_not_confirm_its_removal() {
-        let (control, mut requests) = mpsc::channel(1);
-        let (_shared, shared) = watch::channel(SharedState {
+        let (membership, mut requests, _publisher) = membership_with(SharedState {
             conf_state: ConfState::of_voters([1, 2]),
             highest_id: 2,
             ..SharedState::default()
         });
-        let membership = Membership {
-            cluster: 1,
-            asks_for_vote: true,
-            policy: Arc::default(),
-            control,
-            shared,
-        };
         tokio::spawn(async move { while requests.recv().await.is_some() {} });
         let refusal = membership.remove(3).await.expect_err("it lags behind");
         assert!(refusal.contains("has not heard of node 3"), "{refusal}");

@@ -33,7 +33,7 @@ use crate::work::{Limits, Open, SaveRules};
 ///   back to it forgets its later votes and entries, so the cluster can lose acknowledged writes.
 ///   Join with an empty directory instead.
 /// - **Initial members.** All of them are voters from the start, so a node that starts late can
-///   complete a majority. `Builder::bootstrap_with` lists the exceptions.
+///   complete a majority, unless it has only `join`. `Builder::bootstrap_with` lists the exceptions.
 /// - **A removed node, or a wrong list.** A new node enters only a cluster that expects it at its
 ///   address. Otherwise, it fails with `StartErrorKind::NotAdmitted`, unless you add `join` or
 ///   `reserve` an id for it.
@@ -199,17 +199,18 @@ impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
     /// nodes has started, they create the cluster together, and the others join it when they
     /// start. If some are missing, the majority first waits 30 ticks for them.
     /// It is also fine to give the list to one node only, and let the others [`join`](Builder::join)
-    /// that node.
+    /// that node. But a latecomer with only `join` waits until the others have a majority without
+    /// it, because it may have lost its directory. If it has never run, give it the list once.
     ///
-    /// All listed nodes are voters from the start, so any majority of them can work, whichever nodes
-    /// are lost at whichever step. But if one of the first nodes has an `id`,
+    /// All listed nodes are voters from the start, so any majority that has the list can work,
+    /// whichever nodes are lost at whichever step. But if one of the first nodes has an `id`,
     /// [stays a learner](Builder::stay_learner) or runs an older release, the cluster
     /// [begins with one voter](Builder::begin_with_one_voter).
     ///
     /// **Once the cluster exists, give the list to [`join`](Builder::join) instead.** Nodes that
     /// have lost their directories cannot tell that from a first start. If they are a majority of
-    /// the list and no member answers, they found a second, empty cluster. Calling `join` as well
-    /// does not prevent that.
+    /// the list and no member answers, they found a second, empty cluster. One alone can pass for a
+    /// latecomer, and lose acknowledged writes. Calling `join` as well prevents neither.
     ///
     /// If a member does answer, a new node refuses to start in two cases, unless `join` was called
     /// too. If the cluster already has a member at its address, the node has probably lost its
@@ -246,7 +247,8 @@ impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
     /// its former self after it has lost its directory. But it stays out if its address was
     /// [removed](Builder::removed_addresses), or if it has
     /// [initial members](Builder::bootstrap_with) and the cluster does not expect it. With initial
-    /// members, it may still found a new cluster while no member answers.
+    /// members, it may still found a new cluster while no member answers. And if no running member
+    /// remembers its former self, it may vote at once as a latecomer, which can lose writes.
     pub fn join_automatically(mut self) -> Self {
         self.joins_automatically = true;
         self

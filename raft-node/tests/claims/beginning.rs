@@ -76,6 +76,16 @@ async fn any_majority_founds_the_cluster_and_the_others_join_later() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_list_on_one_node_is_enough_and_a_latecomer_gets_its_reserved_id() {
+    let site = Site::new();
+    let joining = |name| site.at(name).join("a:1");
+    let mut nodes = start_together(vec![listed(&site, "a", 3), joining("b")]).await;
+    nodes.extend(start_together(vec![joining("c")]).await);
+    assert_one_cluster(&nodes).await;
+    assert_eq!(nodes[2].id(), 3);
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn half_of_the_listed_nodes_found_no_cluster() {
     let site = Site::new();
     // An address that is listed twice counts once.

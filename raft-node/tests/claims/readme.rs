@@ -121,6 +121,76 @@ async fn a_node_that_has_lost_its_directory_replaces_its_old_membership() {
     all_have_the_data(&start_all(&site, false).await).await;
 }
 
+/// Founds a cluster with `a` and `b`, while `c` has never run.
+async fn found_without_c(site: &Site) -> [Node<List>; 2] {
+    let start = |host| configure(site, host, true).start();
+    let nodes = <[_; 2]>::from(tokio::join!(start("a"), start("b"))).map(Result::unwrap);
+    for node in &nodes {
+        node.joined().await.unwrap();
+    }
+    nodes
+}
+
+/// Starts a node without `is_founding`, and returns why it is still waiting after `time`.
+async fn reason_to_wait(site: &Site, host: &str, time: Duration) -> String {
+    let node = configure::<List>(site, host, false).join_timeout(time);
+    let error = node.start().await.err().expect("the node waits");
+    assert_eq!(error.kind(), StartErrorKind::TimedOut);
+    error.to_string()
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_wiped_node_waits_even_if_the_only_running_member_has_never_heard_from_it() {
+    let site = Site::new();
+    let [a, b] = found_without_c(&site).await;
+    b.stop().await;
+    let c = configure::<List>(&site, "c", true).start().await.unwrap();
+    c.joined().await.unwrap();
+    c.propose(7).await.unwrap();
+    a.stop().await;
+    c.stop().await;
+    lose(&site, &["c"]);
+
+    let start = |host| configure::<List>(&site, host, false).start();
+    let b = start("b").await.unwrap();
+    says("waits until the others have a majority");
+    reason_to_wait(&site, "c", LONG_OUTAGE).await;
+    let (a, c) = tokio::join!(start("a"), start("c"));
+    all_have_the_data(&[a.unwrap(), b, c.unwrap()]).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_latecomer_that_only_joins_is_told_how_to_complete_the_majority() {
+    let site = Site::new();
+    let [a, b] = found_without_c(&site).await;
+    a.propose(7).await.unwrap();
+    a.stop().await;
+
+    let why = reason_to_wait(&site, "c", LONG_OUTAGE).await;
+    let advice = "if no member has ever run at this address, start this node once with the list \
+        of initial members (`Builder::bootstrap_with`)";
+    assert!(why.contains(advice), "{why}");
+    // `b` still holds the request to join, and must not add `c` a second time.
+    let c = configure::<List>(&site, "c", true).start().await.unwrap();
+    c.joined().await.unwrap();
+    let list = eventually(async || c.read(Clone::clone).await).await;
+    assert_eq!(list, List(vec![7]));
+
+    c.stop().await;
+    let start = |host| configure::<List>(&site, host, false).start();
+    all_have_the_data(&[start("a").await.unwrap(), b, start("c").await.unwrap()]).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn nodes_that_wait_for_a_lost_majority_point_to_the_steps_for_recovery() {
+    let site = stopped_cluster().await;
+    lose(&site, &["a", "b"]);
+    let wait = |host| reason_to_wait(&site, host, 2 * LONG_OUTAGE);
+    for why in <[_; 2]>::from(tokio::join!(wait("a"), wait("b"))) {
+        assert!(why.contains("`raft_node::backup`"), "{why}");
+    }
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn two_nodes_without_directories_found_no_cluster_and_the_survivor_is_recovered() {
     let site = stopped_cluster().await;

@@ -16,6 +16,10 @@ use crate::transport::{
     ask_if_supported, survey,
 };
 
+const LATECOMER: &str = "this node needs a majority to join, because it may have lost its \
+    directory. Start the missing members. Or, if no member has ever run at this address, start \
+    this node once with the list of initial members (`Builder::bootstrap_with`)";
+
 impl<T: Transport> Joiner<T> {
     /// Makes one attempt to enter `cluster`, whose member at the address `first` is running.
     pub(super) async fn enter(
@@ -64,6 +68,10 @@ impl<T: Transport> Joiner<T> {
             && self.id.is_none_or(|wanted| wanted == id)
         {
             return Ok(Some(seat_in(cluster, (id, member), findings)));
+        }
+        let size = findings.view().map_or(0, |view| view.roster.len());
+        if verdict == Verdict::AskForSeat && 2 * findings.views.len() <= size {
+            progress.warn("seat", LATECOMER.to_owned());
         }
         for address in findings.peers.keys().filter(|it| !findings.is_unaware(it)) {
             match self.join_through(address, member).await? {

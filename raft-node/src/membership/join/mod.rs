@@ -36,6 +36,9 @@ const GRACE_TICKS: u32 = 30;
 /// After this time, a program without a log says on standard error what it is waiting for.
 const SILENCE: Duration = Duration::from_secs(5);
 
+const NO_MAJORITY: &str = "if a majority of the members has lost its directories, waiting does not \
+    help: recover the cluster from a survivor or a backup, as `raft_node::backup` describes";
+
 static READ_CHARTER: Question = Question::Charter(Proposal::Read);
 
 /// The addresses of the members of a cluster.
@@ -80,7 +83,7 @@ struct Progress {
     waiting_since: Option<Instant>,
     /// Since when the cluster has not expected this node.
     unexpected_since: Option<Instant>,
-    /// The last warning about each address, and about founding under the empty address.
+    /// The last warning about each address, about founding under the empty key, and about joining.
     reported: BTreeMap<String, String>,
     /// What was last printed on standard error.
     printed: String,
@@ -224,6 +227,10 @@ impl<T: Transport> Joiner<T> {
                 }
             }
             if began.elapsed() >= SILENCE {
+                let is_answered = found.peers.values().any(|it| it.member().is_some());
+                if is_answered && (!may_found || seen.is_some()) {
+                    progress.warn("without a majority", NO_MAJORITY.to_owned());
+                }
                 progress.print_if_unlogged();
             }
             sleep(Duration::from_millis(
