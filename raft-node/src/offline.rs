@@ -75,7 +75,7 @@ pub struct Reach {
 /// directory is read-only, its files are first copied to the system's temporary directory.
 ///
 /// # Errors
-/// Fails if the directory has no node, if the node is running, or if its files are damaged.
+/// Fails if the directory's node is missing, running or damaged, or never joined a cluster.
 pub fn salvage<M: Machine, T>(
     directory: &Path,
     read: impl FnOnce(&M, Reach) -> T,
@@ -111,6 +111,10 @@ pub(crate) fn with_replica<M: Machine, T>(
     // This takes the shared lock, whose error message tells the user to stop a running node.
     let stopped = StoppedDirectory::open(directory).map_err(StoreError::new)?;
     let saved = StableFile::inspect(&stopped)?.ok_or_else(no_node)?;
+    if saved.identity.cluster == 0 {
+        let why = format!("the node in {} never joined a cluster", directory.display());
+        return Err(StoreError::new(why));
+    }
     if StableFile::inspect(&RealDirectory::existing(directory)).is_ok() {
         drop(stopped);
         return recover_and_read(directory, saved, read);

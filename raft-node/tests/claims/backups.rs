@@ -54,6 +54,18 @@ async fn a_backup_becomes_a_new_cluster_that_others_can_join() {
 }
 
 #[tokio::test]
+async fn a_directory_that_never_belonged_to_a_cluster_is_no_survivor() {
+    let site = Site::new();
+    let waiting = site.node("wiped").join("gone:1");
+    let started = waiting.join_timeout(Duration::ZERO).start().await;
+    assert!(started.is_err());
+    let recovered = backup::recover::<List>(&site.directory("wiped"), &site.directory("new"));
+    let why = recovered.unwrap_err().to_string();
+    assert!(why.contains("never joined a cluster"), "{why}");
+    assert!(!site.directory("new").exists());
+}
+
+#[tokio::test]
 async fn one_survivor_of_three_becomes_a_new_cluster() {
     let site = Site::new();
     let nodes = site.three().await;
