@@ -14,8 +14,7 @@ use raft_kv_server::formats::member_directory;
 use raft_kv_server::server::{Settings, has_member, stored_members};
 use raft_node::lookup::{connect_timeout, race, resolve, timeout_after_lookup};
 use raft_node::store::layout;
-use raft_node::transport::bind_tcp;
-use tokio::net::TcpStream;
+use raft_node::transport::{Tcp, Transport, bind_tcp};
 use tokio::runtime::Builder;
 
 use crate::backup::{self, RestoreOptions};
@@ -149,7 +148,9 @@ async fn is_listening(address: &str, timeout: Duration) -> bool {
     let Ok(found) = resolve(address).await else {
         return false;
     };
-    let connecting = race(address, found, TcpStream::connect);
+    // A plain socket could connect to itself, and pass for a member.
+    let connect = |it| async move { Tcp.connect(&format!("{it}")).await };
+    let connecting = race(address, found, connect);
     matches!(
         timeout_after_lookup(address, timeout, connecting).await,
         Some(Ok(_))

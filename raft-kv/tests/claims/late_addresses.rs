@@ -110,3 +110,32 @@ async fn a_copy_on_another_machine_serves_and_can_be_forced_into_a_new_cluster()
         copy.stop().await;
     }
 }
+
+#[tokio::test]
+async fn a_connection_to_itself_is_not_taken_for_a_peer_and_leaves_the_port_free() {
+    let sandbox = Sandbox::new();
+    let Some(machine) = Machine::new(&sandbox).await else {
+        return;
+    };
+    let use_source_ports = |range| {
+        let script = format!("echo {range} > /proc/sys/net/ipv4/ip_local_port_range");
+        fs::write(sandbox.path("ports"), script).unwrap();
+        machine.run("sh -e ports");
+    };
+    let list = "--initial-cluster a=http://127.0.0.1:2380,b=http://127.0.0.1:5000";
+    // Every connection now comes from the port of `b`.
+    use_source_ports("5000 5000");
+    let mut a = machine.start(&sandbox, "a", list);
+    a.logged("waiting for 127.0.0.1:5000").await;
+    use_source_ports("6000 9000");
+    let mut b = machine.start(&sandbox, "b", list);
+    b.logged(READY).await;
+    a.logged(READY).await;
+    a.stop().await;
+    b.stop().await;
+
+    // The connections of `b` linger at its port, so give the missing peer another one.
+    use_source_ports("5002 5002");
+    let forced = format!("{} --force-new-cluster", list.replace("5000", "5002"));
+    machine.start(&sandbox, "a", &forced).logged(READY).await;
+}

@@ -117,11 +117,23 @@ impl Transport for Tcp {
 
     async fn connect(&self, address: &str) -> io::Result<TcpStream> {
         let found = try_resolve(address).await.map_err(unresolved)?;
-        let stream = race(address, found, TcpStream::connect).await?;
+        let stream = race(address, found, connect_to_other).await?;
         // Frames are already batched, so the operating system need not wait for more.
         stream.set_nodelay(true)?;
         Ok(stream)
     }
+}
+
+/// Connects to `address`. If nothing listens at a local port, the system may choose that very port
+/// as the source, and TCP then connects the socket to itself.
+async fn connect_to_other(address: SocketAddr) -> io::Result<TcpStream> {
+    let stream = TcpStream::connect(address).await?;
+    if stream.peer_addr().ok() == Some(stream.local_addr()?) {
+        // A reset frees the port at once, so that the peer can listen there.
+        socket2::SockRef::from(&stream).set_linger(Some(std::time::Duration::ZERO))?;
+        return Err(io::ErrorKind::ConnectionRefused.into());
+    }
+    Ok(stream)
 }
 
 #[expect(clippy::needless_pass_by_value, reason = "for `map_err`")]
