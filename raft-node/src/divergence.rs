@@ -37,7 +37,7 @@
 //!    instead of stopping it.
 //! 2. **If a majority has the right state, replace the others,** one at a time. Make sure that a
 //!    member of that majority [leads](crate::Node::lead), because the leader sends its state. Stop
-//!    the wrong node, and start it with an empty directory and [`join`](crate::Builder::join), but
+//!    the wrong node, move its directory aside, and start it with [`join`](crate::Builder::join), but
 //!    without `bootstrap_with`. Wait for [`joined`](crate::Node::joined) before you stop the next.
 //! 3. **Otherwise, [restore](crate::backup#steps) the cluster** with a corrected program. Take the
 //!    [backup](crate::Node::backup) on the member whose state you want to keep, before you restart
@@ -133,8 +133,9 @@ impl fmt::Display for Divergence {
             ". Check the state machine for a clock, a random number, the order of a `HashMap` or \
              `HashSet`, data that snapshots leave out, or rules that changed without a new \
              `VERSION`. If a new program is the cause, roll it back. If a minority still differs, \
-             let it rejoin with empty directories. Restore a backup only as a last resort. See the \
-             documentation of `raft_node::divergence`",
+             move its directories aside and let it rejoin. Keep them: they may have the only copy \
+             of some writes. Restore a backup only as a last resort. See the documentation of \
+             `raft_node::divergence`",
         )
     }
 }

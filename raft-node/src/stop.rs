@@ -16,9 +16,9 @@ pub enum StopKind {
     /// [`stop`](crate::Node::stop) was called, or all handles were dropped.
     #[default]
     Requested,
-    /// [`leave`](crate::Node::leave) has succeeded. The directory cannot be used again.
+    /// [`leave`](crate::Node::leave) has succeeded. Keep the directory for as long as it says.
     Left,
-    /// The node is no longer a member. The directory cannot be used again.
+    /// The node is no longer a member. Keep its directory until the others have a leader without it.
     Removed,
     /// This program cannot read the cluster's data. Start the node with another one.
     Incompatible,

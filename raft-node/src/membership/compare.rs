@@ -165,7 +165,7 @@ impl<T: Transport> Comparison<T> {
                      at this node's address, but {} does not hold that member. To return to that \
                      cluster, start this node with an empty directory, and let it join. To run a \
                      separate cluster, first remove the member from that one, or stop its nodes \
-                     and empty their directories",
+                     and move their directories aside",
                         self.directory.path().display()
                     ),
                 ));
@@ -292,10 +292,10 @@ impl<T: Transport> Comparison<T> {
         Err(StartError::new(
             StartErrorKind::OtherCluster,
             format!(
-                "{} belongs to cluster {own:016x}, but among the listed peers, {}. Decide which cluster \
-             to keep, and start every other node with an empty directory, so that it joins that \
-             cluster. Restore a backup on one node only, after stopping all nodes. If the list of \
-             peers is out of date, correct it",
+                "{} belongs to cluster {own:016x}, but among the listed peers, {}. If a listed name \
+             or address is wrong, correct it. Otherwise, decide which cluster to keep, and move \
+             every other node's directory aside, so that the node joins that cluster. Restore a \
+             backup on one node only, after stopping all nodes",
                 self.directory.path().display(),
                 others.join(" and ")
             ),

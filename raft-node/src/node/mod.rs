@@ -413,7 +413,8 @@ impl<M: Machine> Node<M> {
     /// because it has never heard of the member.
     ///
     /// A removed node also stops by itself, once it has had no leader for several election timeouts
-    /// and one member confirms its removal. It does not wait for a majority.
+    /// and one member confirms its removal. It does not wait for a majority. **So keep its directory
+    /// until the others have a leader without it.** If they cannot elect one, start it again.
     ///
     /// # Errors
     /// [`Reason::Impossible`] if no majority of the remaining voters is reachable, because the
@@ -428,12 +429,13 @@ impl<M: Machine> Node<M> {
         self.membership.remove_member(id, true).await
     }
 
-    /// Leaves the cluster and stops the node. Its directory cannot be used again.
+    /// Leaves the cluster and stops the node. It can rejoin only with an empty directory.
     ///
     /// Success proves that the removal is committed, and that one other member has applied it
     /// durably. The node stops without waiting for the others. If a voter fails before they have
-    /// heard of the removal, they may have no leader until that voter returns. To keep this node
-    /// running longer, [`remove`](Node::remove) it through another member instead.
+    /// heard of the removal, they may need this node's vote. **So keep its directory until they have
+    /// a leader without it,** and start it again if they cannot elect one. To keep this node running
+    /// longer, [`remove`](Node::remove) it through another member instead.
     ///
     /// # Errors
     /// Fails like [`remove`](Node::remove), and also if this node has no connection to another
