@@ -38,9 +38,13 @@ tokio::task_local! {
     static TRIED: RefCell<Tried>;
 }
 
-/// The address of a name at which a connection has last timed out, for how long it comes last, and
-/// since when. The time runs from the next attempt, because a caller may pause for longer than that.
-type Demotion = (SocketAddr, Duration, Option<Instant>);
+/// The address of a name at which a connection has last timed out. It comes last for `time`.
+struct Demotion {
+    address: SocketAddr,
+    time: Duration,
+    /// Set by the next attempt, because a caller may pause for longer than `time`.
+    since: Option<Instant>,
+}
 
 static PREFERRED: Mutex<BTreeMap<String, Weak<SocketAddr>>> = Mutex::new(BTreeMap::new());
 static DEMOTIONS: Mutex<BTreeMap<String, Demotion>> = Mutex::new(BTreeMap::new());
@@ -74,9 +78,9 @@ pub async fn race<T: Send + 'static, F: Future<Output = io::Result<T>> + Send + 
     }
     if let Some(preferred) = with_room(&PREFERRED).get(name).and_then(Weak::upgrade) {
         addresses.sort_by_key(|it| *it != *preferred);
-    } else if let Some((address, time, since)) = with_room(&DEMOTIONS).get_mut(name)
-        && since.get_or_insert_with(Instant::now).elapsed() < *time
-        && let Some(at) = addresses.iter().position(|it| it == address)
+    } else if let Some(demotion) = with_room(&DEMOTIONS).get_mut(name)
+        && demotion.since.get_or_insert_with(Instant::now).elapsed() < demotion.time
+        && let Some(at) = addresses.iter().position(|it| *it == demotion.address)
     {
         // Rotating gives each address its turn, even if several of them say nothing.
         addresses.rotate_left(at + 1);
@@ -148,9 +152,13 @@ pub(super) async fn report_timeout<T>(
         let output = connecting.await;
         if output.is_none() && name.parse::<SocketAddr>().is_err() {
             if let Some(address) = winner() {
-                // Between two connections, a caller may wait a whole timeout for another peer.
-                let time = DEMOTION_TIME.max(limit.saturating_mul(2));
-                with_room(&DEMOTIONS).insert(name.to_owned(), (address, time, None));
+                let demotion = Demotion {
+                    address,
+                    // Between two connections, a caller may wait a whole timeout for another peer.
+                    time: DEMOTION_TIME.max(limit.saturating_mul(2)),
+                    since: None,
+                };
+                with_room(&DEMOTIONS).insert(name.to_owned(), demotion);
             }
             report(name, &TRIED.with(RefCell::take));
         }
