@@ -148,6 +148,19 @@ async fn an_empty_volume_for_the_log_is_not_taken_for_data() {
 }
 
 #[tokio::test]
+async fn etcds_emptied_folders_are_not_taken_for_its_data() {
+    let sandbox = Sandbox::new();
+    shell(&sandbox, "mkdir -p a.etcd/member/wal a.etcd/member/snap");
+    let mut member = sandbox.plain("a", "");
+    member.spawn();
+    assert_eq!(member.exited().await.code(), Some(1));
+    let log = member.log();
+    assert!(log.contains("delete all of `member`"), "{log}");
+    shell(&sandbox, "rm -r a.etcd/member");
+    member.start().await;
+}
+
+#[tokio::test]
 async fn an_idle_member_fails_once_its_files_are_deleted() {
     for files in ["a.etcd", "a.etcd/member/*", "a.etcd/member/snap"] {
         let sandbox = Sandbox::new();

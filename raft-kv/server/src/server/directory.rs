@@ -109,10 +109,12 @@ pub fn has_etcd_data(data: &Path) -> Result<bool, DirectoryError> {
     }
     let is_empty =
         |mut all: ReadDir| all.all(|it| it.is_ok_and(|it| it.file_name() == "lost+found"));
-    if (is_ours || !has("member/snap")) && data.join("member/wal").read_dir().is_ok_and(is_empty) {
+    let is_wal_empty = data.join("member/wal").read_dir().is_ok_and(is_empty);
+    if (is_ours || !has("member/snap")) && is_wal_empty {
         return Err(DirectoryError::EmptyWal(data.to_owned()));
     }
-    match (is_ours, has("member/wal")) {
+    let has_wal = has("member/wal") && (!is_wal_empty || has("member/snap/db"));
+    match (is_ours, has_wal) {
         (true, true) => Err(DirectoryError::TwoMembers(data.to_owned(), "member/wal")),
         (false, false) if has("member/snap") => Err(DirectoryError::NoLog(data.to_owned())),
         (_, has_log) => Ok(has_log),
