@@ -339,3 +339,38 @@ fn an_excuse_is_kept_in_any_language() {
         assert_eq!(export.upload(&table).unwrap().0, expected);
     }
 }
+
+#[test]
+fn a_number_that_all_students_share_is_not_taken_for_the_maximum() {
+    for export in KNOWN.iter().chain(&UNKNOWN[..2]).map(|it| moodle(it)) {
+        let table = with_column(export.table(), 3, "Cohort", ["2026", "2026"]);
+        assert_eq!(export.upload(&table).unwrap().0, csv(&table, "12", COMMENT));
+    }
+}
+
+#[test]
+fn a_site_may_rename_the_grade() {
+    let export = moodle(&KNOWN[0].replace("|Grade|", "|Mark|"));
+    let expected = csv(&export.table(), "12", COMMENT);
+    assert_eq!(export.upload(&export.table()).unwrap().0, expected);
+}
+
+#[test]
+fn a_column_of_numbers_does_not_stand_in_for_a_grade_that_has_moved() {
+    for export in KNOWN.iter().chain(&UNKNOWN[..2]).map(|it| moodle(it)) {
+        let mut table = with_column(export.table(), 4, "Group", ["1", "2"]);
+        for row in &mut table {
+            let grade = row.remove(5);
+            row.push(grade);
+        }
+        export.check(&table);
+    }
+}
+
+#[test]
+fn a_column_of_partners_does_not_stand_in_for_the_user_names() {
+    let export = blackboard(["Achternaam", "Voornaam", "Gebruikersnaam"]);
+    export.upload(&export.table()).unwrap();
+    let table = with_column(export.table(), 2, "Partner", ["ben", "anna"]);
+    assert!(export.upload(&table).unwrap_err().contains("\"Partner\""));
+}

@@ -2,6 +2,8 @@
 //!
 //! The book's page "Marks into the gradebook" names the sources of these formats.
 
+use std::collections::BTreeSet;
+
 use super::moodle;
 use super::sheet::Row;
 use crate::grade::names::{Platform, is_number};
@@ -74,7 +76,7 @@ pub(super) fn recognize(rows: &[Row]) -> impl Iterator<Item = (usize, Result<Lay
         let (top, below) = (&rows[header], &rows[header + 1..]);
         let layouts = [
             canvas(&top.cells, below),
-            blackboard(&top.cells),
+            blackboard(&top.cells, below),
             moodle::recognize(top, below),
         ];
         (layouts.into_iter().flatten())
@@ -171,7 +173,7 @@ fn check_order(layout: &Layout, header: &[String], personal: usize) -> Result<()
 }
 
 /// `Last Name,First Name,Username,…,Raft [Total Pts: 100 Score] |4711`, perhaps translated.
-fn blackboard(header: &[String]) -> Option<Result<Layout, String>> {
+fn blackboard(header: &[String], rows: &[Row]) -> Option<Result<Layout, String>> {
     let assignments = (0..header.len()).filter_map(|column| {
         let (title, id) = header[column].rsplit_once('|')?;
         let (name, points) = title.trim_end().strip_suffix(']')?.rsplit_once('[')?;
@@ -193,12 +195,28 @@ fn blackboard(header: &[String]) -> Option<Result<Layout, String>> {
         let id = match USERNAME.iter().find(|it| position(header, it).is_some()) {
             Some(name) => unique(header, name)?.ok_or_else(|| missing(name))?,
             None if is_english => return Err(missing("Username")),
+            None if names_other_students(rows, 2) => {
+                let name = &header[2];
+                return Err(format!(
+                    "does not clearly have the user names in \"{name}\". {RESTORE}"
+                ));
+            }
             // The download checks this guess: a row gets a mark only if its cell names a submission.
             None => 2,
         };
         let layout = Layout::new(Platform::Blackboard, id, assignments);
         check_order(&layout, header, id)?;
         Ok(layout)
+    })
+}
+
+/// Whether a cell of `column` is also in another student's next cell. If so, it may be a teacher's
+/// column of partners, which has pushed the user names to the right.
+fn names_other_students(rows: &[Row], column: usize) -> bool {
+    let next: BTreeSet<_> = rows.iter().map(|it| it.cell(column + 1)).collect();
+    rows.iter().any(|row| {
+        let cell = row.cell(column);
+        !cell.is_empty() && cell != row.cell(column + 1) && next.contains(cell)
     })
 }
 

@@ -58,8 +58,8 @@ const LANGUAGES: [Names; 4] = [
 
 /// The names of the column that tells a draft, in the languages of `DRAFT`.
 const STATUS: [&str; 6] = ["Status", "Estado", "Estatus", "État", "Stato", "Statut"];
-/// The first word of "Draft (not submitted)" in several languages.
-const DRAFT: [&str; 7] = [
+/// What stands for "Draft" in "Draft (not submitted)", in several languages.
+const DRAFT: [&str; 8] = [
     "Draft",
     "Borrador",
     "Bozza",
@@ -67,6 +67,7 @@ const DRAFT: [&str; 7] = [
     "Entwurf",
     "Kladwerk",
     "Rascunho",
+    "Trabalho em curso",
 ];
 const BRACKETS: [char; 2] = [')', '）'];
 /// How our comment begins and ends. Any other comment is the teacher's.
@@ -126,8 +127,12 @@ impl Names {
     }
 
     fn find(&self, header: &[String], rows: &[Row]) -> Result<Columns, String> {
-        let grade = unique(header, self.grade)?.ok_or_else(|| missing(self.grade))?;
         let changed = self.changed(header).ok_or_else(|| missing(self.changed))?;
+        // A site may have its own name for the grade, such as "Mark".
+        let before_maximum = position(header, self.maximum).and_then(|it| it.checked_sub(1));
+        let grade = unique(header, self.grade)?
+            .or(before_maximum.filter(|it| has_marks(&students(rows, changed), *it)))
+            .ok_or_else(|| missing(self.grade))?;
         unique(header, &header[changed])?;
         if unique(header, self.id)?.is_some_and(|it| it > 0) {
             return Err(format!("must begin with \"{}\". {RESTORE}", self.id));
@@ -171,7 +176,7 @@ impl Names {
 /// Finds the columns without knowing their names. Moodle exports the grade, then the maximum,
 /// which is the same in every row, and later the date of the last change and the comments.
 fn deduce(header: &[String], rows: &[&Row], changed: usize) -> Result<Columns, String> {
-    let has_marks = |column: usize| rows.iter().all(|it| is_mark(it.cell(column)));
+    let has_marks = |column: usize| has_marks(rows, column);
     let Some(maximum) = (2..header.len()).rfind(|it| is_maximum(rows, *it)) else {
         return Err(format!(
             "has no column before \"{}\" with the same maximum in every row. In Moodle, download \
@@ -186,13 +191,18 @@ fn deduce(header: &[String], rows: &[&Row], changed: usize) -> Result<Columns, S
     let has_maximum = |column: usize| column + 1 != grade && is_maximum(rows, column + 1);
     let mut others = (1..changed).filter(|it| ![grade, maximum].contains(it) && has_marks(*it));
     let is_clear = if is_named(grade) {
-        // A class of one has the same number "in every row" of any column.
-        !others.any(|it| has_maximum(it) && (is_named(it) || rows.len() > 1))
+        // The name may be that of a teacher's own marks, unless the date's name repeats it too. But
+        // Moodle's grade follows the status, and in a class of one, any number is "in every row".
+        let is_doubtful = !repeats(header, changed, grade) && rows.len() > 1;
+        let status = header.iter().position(|it| is_status(it)).unwrap_or(0);
+        !others.any(|it| has_maximum(it) && (is_named(it) || is_doubtful && it > status))
     } else {
         // Only the order is left, so no other column may look like the grade. After the maximum,
         // Moodle has one that can be empty: the online text, which follows a date.
         let is_later = |column: usize| column > maximum && !header[column - 1].contains(BRACKETS);
+        let has_moved = |it| has_marks(it) && repeats(header, changed, it);
         maximum + 1 < changed
+            && !(maximum..header.len()).any(|it| has_moved(it) || repeats(header, maximum, it))
             && !others.any(|it| it + 1 == grade || is_later(it) || is_named(it) || has_maximum(it))
     };
     if maximum > changed || !has_marks(grade) || !is_clear {
@@ -269,8 +279,9 @@ fn is_maximum(rows: &[&Row], column: usize) -> bool {
     first.is_some() && rows.iter().all(|it| points(it.cell(column)) == first)
 }
 
-fn is_mark(cell: &str) -> bool {
-    cell.is_empty() || points(cell).is_some() || is_excused(cell)
+fn has_marks(rows: &[&Row], column: usize) -> bool {
+    let mut cells = rows.iter().map(|it| it.cell(column));
+    cells.all(|it| it.is_empty() || points(it).is_some() || is_excused(it))
 }
 
 /// Whether the name of `column` contains that of `other`.
