@@ -351,8 +351,14 @@ fn a_number_that_all_students_share_is_not_taken_for_the_maximum() {
 #[test]
 fn a_site_may_rename_the_grade() {
     let export = moodle(&KNOWN[0].replace("|Grade|", "|Mark|"));
-    let expected = csv(&export.table(), "12", COMMENT);
-    assert_eq!(export.upload(&export.table()).unwrap().0, expected);
+    let table = with_column(export.table(), 4, "Group", ["1", "2"]);
+    assert_eq!(export.upload(&table).unwrap().0, csv(&table, "12", COMMENT));
+    for edited in [
+        with_column(table.clone(), 6, "Bonus", ["", ""]),
+        without_column(table, 5),
+    ] {
+        assert!(export.upload(&edited).unwrap_err().contains("\"Grade\""));
+    }
 }
 
 #[test]
@@ -371,6 +377,7 @@ fn a_column_of_numbers_does_not_stand_in_for_a_grade_that_has_moved() {
 fn a_column_of_partners_does_not_stand_in_for_the_user_names() {
     let export = blackboard(["Achternaam", "Voornaam", "Gebruikersnaam"]);
     export.upload(&export.table()).unwrap();
-    let table = with_column(export.table(), 2, "Partner", ["ben", "anna"]);
+    let table = with_column(export.table(), 2, "Team", ["A", "A"]);
+    let table = with_column(table, 2, "Partner", ["ben", "anna"]);
     assert!(export.upload(&table).unwrap_err().contains("\"Partner\""));
 }

@@ -195,7 +195,7 @@ fn blackboard(header: &[String], rows: &[Row]) -> Option<Result<Layout, String>>
         let id = match USERNAME.iter().find(|it| position(header, it).is_some()) {
             Some(name) => unique(header, name)?.ok_or_else(|| missing(name))?,
             None if is_english => return Err(missing("Username")),
-            None if names_other_students(rows, 2) => {
+            None if (3..assignments[0].column).any(|it| names_other_students(rows, 2, it)) => {
                 let name = &header[2];
                 return Err(format!(
                     "does not clearly have the user names in \"{name}\". {RESTORE}"
@@ -210,13 +210,13 @@ fn blackboard(header: &[String], rows: &[Row]) -> Option<Result<Layout, String>>
     })
 }
 
-/// Whether a cell of `column` is also in another student's next cell. If so, it may be a teacher's
-/// column of partners, which has pushed the user names to the right.
-fn names_other_students(rows: &[Row], column: usize) -> bool {
-    let next: BTreeSet<_> = rows.iter().map(|it| it.cell(column + 1)).collect();
+/// Whether a cell of `column` is also in another student's cell of `later`. If so, `column` may be a
+/// teacher's list of partners, which has pushed the user names to the right.
+fn names_other_students(rows: &[Row], column: usize, later: usize) -> bool {
+    let others: BTreeSet<_> = rows.iter().map(|it| it.cell(later)).collect();
     rows.iter().any(|row| {
         let cell = row.cell(column);
-        !cell.is_empty() && cell != row.cell(column + 1) && next.contains(cell)
+        !cell.is_empty() && cell != row.cell(later) && others.contains(cell)
     })
 }
 

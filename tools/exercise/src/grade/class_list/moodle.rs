@@ -126,12 +126,25 @@ impl Names {
         })
     }
 
+    /// A site may have its own name for the grade, such as "Mark". That column comes just before the
+    /// maximum, and no other one after the status may look like it.
+    fn renamed_grade(&self, header: &[String], rows: &[&Row]) -> Option<usize> {
+        let maximum = position(header, self.maximum)?;
+        let status = header.iter().position(|it| is_status(it)).unwrap_or(0);
+        let is_moodles = |name: &str| {
+            ["Group", "Grup", "Marker"]
+                .iter()
+                .any(|it| name.starts_with(it))
+        };
+        (status + 1..maximum)
+            .find(|it| has_marks(rows, *it) && !is_moodles(&header[*it]))
+            .filter(|it| it + 1 == maximum)
+    }
+
     fn find(&self, header: &[String], rows: &[Row]) -> Result<Columns, String> {
         let changed = self.changed(header).ok_or_else(|| missing(self.changed))?;
-        // A site may have its own name for the grade, such as "Mark".
-        let before_maximum = position(header, self.maximum).and_then(|it| it.checked_sub(1));
         let grade = unique(header, self.grade)?
-            .or(before_maximum.filter(|it| has_marks(&students(rows, changed), *it)))
+            .or_else(|| self.renamed_grade(header, &students(rows, changed)))
             .ok_or_else(|| missing(self.grade))?;
         unique(header, &header[changed])?;
         if unique(header, self.id)?.is_some_and(|it| it > 0) {
