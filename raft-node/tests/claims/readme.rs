@@ -182,6 +182,28 @@ async fn a_latecomer_that_only_joins_is_told_how_to_complete_the_majority() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn the_advice_to_a_latecomer_founds_nothing_if_the_last_member_with_data_fails() {
+    let site = Site::new();
+    let [a, b] = found_without_c(&site).await;
+    a.propose(7).await.unwrap();
+    b.stop().await;
+    lose(&site, &["b"]);
+    let why = reason_to_wait(&site, "c", LONG_OUTAGE).await;
+    assert!(why.contains("stop all other nodes that have no"), "{why}");
+
+    a.stop().await;
+    let start = |host, is_founding| configure::<List>(&site, host, is_founding);
+    let alone = start("c", true).join_timeout(LONG_OUTAGE).start().await;
+    assert_eq!(
+        alone.err().expect("it waits").kind(),
+        StartErrorKind::TimedOut
+    );
+    let a = start("a", false).start().await.unwrap();
+    let c = start("c", true).start().await.unwrap();
+    all_have_the_data(&[a, start("b", false).start().await.unwrap(), c]).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn nodes_that_wait_for_a_lost_majority_point_to_the_steps_for_recovery() {
     let site = stopped_cluster().await;
     lose(&site, &["a", "b"]);

@@ -36,8 +36,8 @@ const GRACE_TICKS: u32 = 30;
 /// After this time, a program without a log says on standard error what it is waiting for.
 const SILENCE: Duration = Duration::from_secs(5);
 
-const NO_MAJORITY: &str = "if a majority of the members has lost its directories, waiting does not \
-    help: recover the cluster from a survivor or a backup, as `raft_node::backup` describes";
+const NO_MAJORITY: &str = "start the missing members, including any that you have just restored. \
+    Only if a majority has lost its directories and none is restored yet, see `raft_node::backup`";
 
 static READ_CHARTER: Question = Question::Charter(Proposal::Read);
 
