@@ -8,6 +8,7 @@ use std::process::{Child, Command, Stdio};
 use std::sync::{Arc, LazyLock, Mutex};
 use std::thread;
 
+use harness::needs;
 use harness::poll::blocking::{eventually, until};
 use pty_process::blocking::Pty;
 use tempfile::TempDir;
@@ -75,6 +76,9 @@ impl Reader {
     }
 
     fn expect_no_process(&self) {
+        if Command::new("ps").output().is_err() {
+            return needs::skip_part("the search for leftover processes", "ps is not installed");
+        }
         until("all processes end", || {
             (self.processes() == 0).then_some(())
         });
@@ -321,6 +325,9 @@ fn nodes_that_disagree_do_not_pass_when_the_reader_quits() {
 
 #[test]
 fn not_even_a_paused_node_outlives_ctrl_c_or_kill_9() {
+    if needs::program("ps").is_none() {
+        return;
+    }
     for is_killed in [false, true] {
         let reader = Reader::new("");
         let mut terminal = Terminal::open(&reader);

@@ -196,6 +196,9 @@ fn compiling_has_a_time_limit() {
 #[test]
 fn ctrl_c_ends_everything_that_was_started() {
     const COMPILED: &str = "target/labs/target/release/sim";
+    if harness::needs::program("ps").is_none() {
+        return;
+    }
     for (work, cargo) in [("compiling", ENDLESS), ("searching", "#!/bin/sh\n")] {
         let tiny = Tiny::new();
         tiny.write("my.diff", &diff("1", "3"));

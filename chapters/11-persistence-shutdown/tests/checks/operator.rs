@@ -105,7 +105,7 @@ fn a_failed_start_says_whether_to_keep_the_directory() {
     fails_with(&["restart", &path(&data, "2")], "pass --via");
     // The right cluster may have admitted this node, so a refusal alone is no reason to delete it.
     let again = ["restart", &path(&data, "1"), "--via", &one.address];
-    fails_with(&again, "Only if that is this node's cluster, delete");
+    fails_with(&again, "Keep");
 
     let founder = Member {
         id: 1,

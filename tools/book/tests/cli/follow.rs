@@ -5,6 +5,7 @@ use std::process::{Command, Stdio};
 use std::thread;
 use std::time::{Duration, Instant};
 
+use harness::needs;
 use rustix::process::{Pid, Signal, kill_process};
 use tempfile::TempDir;
 
@@ -138,6 +139,9 @@ fn assert_says(said: &Said, text: &str) {
 
 #[test]
 fn the_crate_is_built_from_the_pages_outside_the_repository() {
+    if needs::program("pgrep").is_none() {
+        return;
+    }
     let tutorial = Tutorial::new();
     let said = tutorial.follow(&["--keep", "kept"]);
     assert!(
@@ -158,6 +162,9 @@ fn the_crate_is_built_from_the_pages_outside_the_repository() {
 
 #[test]
 fn removing_any_one_listing_makes_it_fail() {
+    if needs::program("pgrep").is_none() {
+        return;
+    }
     let tutorial = Tutorial::new();
     for missing in 0..=5 {
         let mut blocks = BLOCKS.to_vec();
@@ -170,6 +177,9 @@ fn removing_any_one_listing_makes_it_fail() {
 
 #[test]
 fn a_line_that_is_on_no_page_fails_at_the_end_of_the_chapter() {
+    if needs::program("pgrep").is_none() {
+        return;
+    }
     let tutorial = Tutorial::with_terminals("");
     tutorial.book.write(
         "chapters/02-second/src/sum.rs",
@@ -184,6 +194,9 @@ fn a_line_that_is_on_no_page_fails_at_the_end_of_the_chapter() {
 
 #[test]
 fn wrong_output_fails_and_an_update_corrects_it() {
+    if needs::program("pgrep").is_none() {
+        return;
+    }
     let tutorial = Tutorial::new();
     let page = first_page(&BLOCKS);
     tutorial
@@ -209,6 +222,9 @@ const UPDATE: [&str; 3] = ["--page", "02-", "--update"];
 
 #[test]
 fn all_holes_of_a_page_are_filled_from_one_run_and_only_when_necessary() {
+    if needs::program("pgrep").is_none() {
+        return;
+    }
     let tutorial = Tutorial::with_terminals(ELECTION);
     let book = &tutorial.book;
     for unlisted in ["book/src/other.md", "book/src/page.md"] {
@@ -240,6 +256,9 @@ fn all_holes_of_a_page_are_filled_from_one_run_and_only_when_necessary() {
 
 #[test]
 fn neither_half_a_run_nor_a_local_path_is_recorded() {
+    if needs::program("pgrep").is_none() {
+        return;
+    }
     for (command, said) in [("false", "exit code 1"), ("pwd", "a path of this machine")] {
         let blocks = format!("{ELECTION}```console,terminal=2\n$ {command}\n[..]\n```\n");
         let tutorial = Tutorial::with_terminals(&blocks);
@@ -251,6 +270,9 @@ fn neither_half_a_run_nor_a_local_path_is_recorded() {
 
 #[test]
 fn a_compiler_warning_fails_even_behind_an_elision() {
+    if needs::program("pgrep").is_none() {
+        return;
+    }
     let tutorial = Tutorial::with_terminals(
         "```rust,append=src/sum.rs\nfn unused() {}\n```\n\
          ```console,terminal=1\n$ cargo run -q\n[...]\n```",
@@ -260,6 +282,9 @@ fn a_compiler_warning_fails_even_behind_an_elision() {
 
 #[test]
 fn a_copy_of_the_crate_is_edited_and_compiled_apart_from_the_original() {
+    if needs::program("pgrep").is_none() {
+        return;
+    }
     let tutorial = Tutorial::with_terminals(
         "```console,terminal=1\n$ cp -R . ../copy\n$ cd ../copy\n```\n\
          ```diff,edit=src/sum.rs\n@@ fn of\n-    a + b\n+    a * b\n```\n\
@@ -271,6 +296,9 @@ fn a_copy_of_the_crate_is_edited_and_compiled_apart_from_the_original() {
 
 #[test]
 fn terminals_take_keys_typed_lines_and_signals() {
+    if needs::program("pgrep").is_none() {
+        return;
+    }
     // Only this test's processes have this number in their command line.
     let seconds = format!("600.{}", std::process::id());
     let tutorial = Tutorial::with_terminals(&format!(
@@ -322,6 +350,9 @@ const STUBBORN: &str = "```console,terminal=1,running\n\
 
 #[test]
 fn no_process_survives_a_failure() {
+    if needs::program("pgrep").is_none() {
+        return;
+    }
     let tutorial = Tutorial::with_terminals(&format!(
         "{STUBBORN}up\n```\n```console,terminal=2\n$ false\n```"
     ));
@@ -334,6 +365,9 @@ fn no_process_survives_a_failure() {
 
 #[test]
 fn no_process_survives_ctrl_c() {
+    if needs::program("pgrep").is_none() {
+        return;
+    }
     let tutorial = Tutorial::with_terminals(&format!("{STUBBORN}never printed\n```"));
     let mut command = tutorial.command(&["--page", "02-"]);
     let mut tool = command.stderr(Stdio::null()).spawn().unwrap();
@@ -348,6 +382,9 @@ fn no_process_survives_ctrl_c() {
 
 #[test]
 fn output_that_never_appears_fails_at_the_time_limit() {
+    if needs::program("pgrep").is_none() {
+        return;
+    }
     let tutorial = Tutorial::with_terminals(&format!("{STUBBORN}down\n```"));
     assert_says(
         &tutorial.follow(&["--page", "02-", "--time-limit", "2"]),
@@ -357,6 +394,9 @@ fn output_that_never_appears_fails_at_the_time_limit() {
 
 #[test]
 fn a_process_id_on_a_page_is_refused() {
+    if needs::program("pgrep").is_none() {
+        return;
+    }
     // No system has this process id.
     let tutorial = Tutorial::with_terminals("```console,terminal=1\n$ kill -9 99999999\n```");
     assert_says(
@@ -367,6 +407,9 @@ fn a_process_id_on_a_page_is_refused() {
 
 #[test]
 fn a_missing_program_is_skipped_unless_all_checks_are_required() {
+    if needs::program("pgrep").is_none() {
+        return;
+    }
     let tutorial = Tutorial::with_terminals("```console,terminal=1\n$ etcdctl version\n```");
     let programs = tutorial.book.path("programs");
     fs::create_dir(&programs).unwrap();
@@ -388,6 +431,9 @@ fn a_missing_program_is_skipped_unless_all_checks_are_required() {
 
 #[test]
 fn chapter_17_runs_raft_kv_and_needs_no_crate() {
+    if needs::program("pgrep").is_none() {
+        return;
+    }
     let tutorial = Tutorial::new();
     let book = &tutorial.book;
     book.write(

@@ -6,8 +6,6 @@ use std::process::{Child, ChildStdout, Command, Stdio};
 use std::time::Duration;
 
 use crate::fixture::Book;
-#[cfg(unix)]
-use crate::fixture::Said;
 
 /// Longer than any step of these tests takes.
 const TIMEOUT: Duration = Duration::from_secs(60);
@@ -247,16 +245,14 @@ fn a_requested_port_that_is_in_use_causes_a_clear_error() {
 #[cfg(unix)]
 #[test]
 fn ctrl_c_ends_the_server_with_exit_code_0() {
+    use rustix::process::{Pid, Signal, kill_process};
+
     let book = Book::new();
     let mut server = Server::start(&book);
     // An open event stream must not keep the server from exiting.
     let mut events = BufReader::new(server.ask("/__builds"));
     next_build(&mut events);
-    let kill = Command::new("kill")
-        .args(["-INT", &server.child.id().to_string()])
-        .output()
-        .expect("to send a signal");
-    assert!(kill.status.success(), "{}", Said::from(&kill));
+    kill_process(Pid::from_child(&server.child), Signal::INT).expect("to send a signal");
     let status = server.child.wait().expect("the server exits");
     assert_eq!(status.code(), Some(0));
 }
