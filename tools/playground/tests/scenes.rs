@@ -96,6 +96,15 @@ fn facts(state: &Value) -> Vec<String> {
             ));
         }
     }
+    for node in list(&state["picture"], "nodes") {
+        facts.push(format!("n{} shows {}", node["id"], node["role"]));
+    }
+    for bubble in list(&state["picture"], "clients").flat_map(|it| list(it, "bubbles")) {
+        facts.push(format!(
+            "{} has the tone {}",
+            bubble["wish"], bubble["tone"]
+        ));
+    }
     let messages: Vec<_> = list(state, "messages").collect();
     facts.push(format!("messages on their way: {}", messages.len()));
     for message in messages {

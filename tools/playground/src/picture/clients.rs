@@ -33,7 +33,7 @@ impl Subject<'_> {
     pub(super) fn clients(&self) -> Vec<Client> {
         let answered = self.exchanges.iter().filter_map(|it| it.response);
         let wrong = answered.max().filter(|_| self.is_answer_wrong);
-        let is_wrong = |it: &Exchange| wrong.is_some() && it.response == wrong;
+        let is_wrong = |it: &Exchange| wrong.is_some() && it.response == wrong || self.is_stale(it);
         let client = |(name, writes): (&str, bool)| {
             let own = (self.exchanges.iter()).filter(|it| it.writes.is_some() == writes);
             let mut own = own.rev();
@@ -54,6 +54,21 @@ impl Subject<'_> {
         };
         let both = [("Ada", true), ("Ben", false)];
         both.into_iter().filter_map(client).collect()
+    }
+
+    /// Whether a read returned a value that an acknowledged write had replaced before the read
+    /// began. The simulator does not report that once a disk has lost entries.
+    fn is_stale(&self, read: &Exchange) -> bool {
+        let (None, Some((_, seen))) = (read.writes, read.response) else {
+            return false;
+        };
+        let writes = || {
+            let all = self.exchanges.iter();
+            all.filter(|it| it.writes.is_some() && it.register == read.register)
+        };
+        let precedes = |a: &Exchange, b: &Exchange| a.response.is_some_and(|it| it.0 < b.asked);
+        let source = writes().find(|it| it.writes == Some(seen));
+        writes().any(|it| precedes(it, read) && source.is_none_or(|source| precedes(source, it)))
     }
 }
 

@@ -132,9 +132,10 @@ impl Subject<'_> {
 
     fn node(&self, node: &NodeView, columns: &[u64]) -> Node {
         let role = match node {
-            _ if !node.up || node.voter || node.role == "leader" => node.role,
-            _ if node.member => "learner",
-            _ => "outside",
+            _ if node.voter || node.role == "leader" => node.role,
+            _ if !node.member => "outside",
+            _ if node.up => "learner",
+            _ => node.role,
         };
         let leaders = self.nodes.iter().filter(|it| it.role == "leader");
         let leader = leaders.max_by_key(|it| it.term).map(|it| it.id);

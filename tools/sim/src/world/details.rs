@@ -35,6 +35,8 @@ pub struct Exchange {
     pub register: String,
     /// The value to write, or `None` for a read.
     pub writes: Option<u64>,
+    /// The position of the request among all events of clients.
+    pub asked: u64,
     /// The position of the response among all events of clients, and the value that the register
     /// had when the request was executed.
     pub response: Option<(u64, u64)>,
@@ -99,6 +101,7 @@ impl Live {
                 Request::Write(value) => Some(value),
                 Request::Read => None,
             },
+            asked: operation.asked,
             response: operation.told,
             refused: operation.refused,
             pending: clients.asked_node(operation.client, place).is_some(),
