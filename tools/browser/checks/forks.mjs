@@ -19,6 +19,7 @@ const FORKS = [
     ['15-kubernetes', '17-running-it-for-others', '16-gossip'],
     ['16-gossip', '16-suspicion', '17-running-it-for-others'],
     ['16-suspicion', '16-repair', '17-running-it-for-others'],
+    ['tour/safety', 'set-up', '05-three-nodes'],
 ];
 
 const OPTIONAL = ['03', '04', '08c', '09', '10d', 'Project', '16a', '16b', '16c'];

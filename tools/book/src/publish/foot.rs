@@ -49,7 +49,11 @@ pub(super) fn link(page: &str, contents: &[Entry], index: usize) -> String {
         .iter()
         .rfind(|it| here.is_optional || !it.is_optional)
         .map(|it| Card::new("Previous", it));
-    let (next, other) = ways_on(page, contents, index);
+    let named = |word| named_way(page, word, contents, &path_to_root);
+    let (next, other) = match named("Next") {
+        Some(next) => (Some(next), named("Or")),
+        None => ways_on(page, contents, index),
+    };
 
     let html = |card: Option<&Card<'_>>, class: &str, attributes: &str| {
         card.map_or(String::new(), |card| {
@@ -94,6 +98,20 @@ pub(super) fn link(page: &str, contents: &[Entry], index: usize) -> String {
         }
     });
     page.into_owned()
+}
+
+/// Returns the card for a link in the text whose title begins with `word`. The title is its label.
+fn named_way<'a>(
+    page: &str,
+    word: &str,
+    contents: &'a [Entry],
+    path_to_root: &str,
+) -> Option<Card<'a>> {
+    static LINK: LazyLock<Regex> =
+        LazyLock::new(|| pattern(r#"<a href="([^"]*)" title="((Next|Or)\b[^"]*)">"#));
+    let found = LINK.captures_iter(page).find(|it| &it[3] == word)?;
+    let mut cards = contents.iter().map(|it| Card::new(&found[2], it));
+    cards.find(|it| it.href(path_to_root) == found[1])
 }
 
 /// Returns the card "Next" and, at a fork, the card for the other way.

@@ -66,12 +66,14 @@ const FORKS: &str = "[Page](page.md)\n\n# Build, Part I\n\n\
 fn with_forks() -> Book {
     let book = Book::new();
     book.write("book/src/SUMMARY.md", FORKS);
-    for name in ["page", "a", "f", "deep/d", "other"] {
+    for name in ["a", "f", "deep/d", "other"] {
         book.write(&format!("book/src/{name}.md"), "# Title\n");
     }
     book.write("book/src/b.md", "# B\n\n**This page is optional.**\n");
     book.write("book/src/c.md", "# C\n\n**This chapter is optional.**\n");
     book.write("book/src/e.md", "# E\n\n## Two ways {#fork}\n");
+    let ways = "# Page\n\n[One](f.md \"Or read\"), [two](e.md \"Next, to build\").\n";
+    book.write("book/src/page.md", ways);
     book
 }
 
@@ -100,6 +102,7 @@ fn the_foot_of_a_page_offers_both_ways_at_a_fork() {
             "Next in Part I f.html | Or go to Part II other.html | Previous a.html",
         ),
         ("other", "Previous f.html"),
+        ("page", "Next, to build e.html | Or read f.html"),
     ] {
         let html = book.read(&format!("target/book/{name}.html"));
         let mut cards = Vec::new();
