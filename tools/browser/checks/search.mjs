@@ -30,6 +30,8 @@ const RANKS = [
     ['validate before proposing or when applying', '#validation', 1],
     ['where to validate commands', '#validation', 3],
     ['does my database need its own WAL', '#second-wal', 1],
+    ['do the servers need equal election timeouts', '#same-timeout', 3],
+    ['do followers take snapshots on their own', '#own-snapshots', 3],
     // The questions must not crowd out the chapters and the manual.
     ['write ahead log', '12-write-ahead-log.html#12--the-write-ahead-log', 3],
     ['how do I remove a member', '#removing-a-member', 2],
@@ -45,7 +47,7 @@ const RANKS = [
     ['install Rust', 'set-up.html#set-up', 3],
     ['main path', 'set-up.html#main-path', 3],
     // These answers use a synonym of the query's word.
-    ['holes in the log', '#catch-up', 3],
+    ['holes in the log', '#gaps', 3],
     ['can commit index go backwards', '#leader-commit', 1],
     ['dummy entry', '#no-op', 2],
     // A type that only a listing names, a flag, and an error message.
