@@ -82,6 +82,7 @@ fn bubble(exchange: &Exchange, is_wrong: bool) -> Bubble {
     let answered = if is_wrong { "no" } else { "yes" };
     let (tone, status) = match (exchange.response, exchange.writes) {
         (Some(_), Some(_)) => (answered, format!("n{node}: done ✓")),
+        (Some(_), None) if is_wrong => (answered, format!("says n{node} ✗")),
         (Some(_), None) => (answered, format!("says n{node}")),
         _ if exchange.pending => ("waiting", format!("waits for n{node}")),
         _ if exchange.refused => ("no", format!("n{node}: failed")),
