@@ -202,7 +202,7 @@ impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
     /// that node. But a latecomer with only `join` waits until the others have a majority without
     /// it, because it may have lost its directory. If it has never run, give it the list once.
     /// **First stop all other nodes that have no data**, because even those with only `join` would
-    /// help it to found an empty cluster.
+    /// help it to found an empty cluster. Start them again when it has [joined](crate::Node::joined).
     ///
     /// All listed nodes are voters from the start, so any majority that has the list can work,
     /// whichever nodes are lost at whichever step. But if one of the first nodes has an `id`,

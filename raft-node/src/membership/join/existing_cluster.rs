@@ -18,8 +18,9 @@ use crate::transport::{
 
 const LATECOMER: &str = "this node needs a majority to join, because it may have lost its \
     directory. Start the missing members. Or, if no member has ever run at this address, start \
-    this node once with the list of initial members (`Builder::bootstrap_with`). Before that, stop \
-    all other nodes that have no data, or together they could found an empty cluster";
+    this node once with the list of initial members (`Builder::bootstrap_with`). If one has run \
+    here, that can lose acknowledged writes. First stop all other nodes that have no data until \
+    this one has joined, or together they could found an empty cluster";
 
 impl<T: Transport> Joiner<T> {
     /// Makes one attempt to enter `cluster`, whose member at the address `first` is running.
