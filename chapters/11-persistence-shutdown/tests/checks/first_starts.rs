@@ -13,7 +13,7 @@ use crate::program::protocol::{Member, Request};
 
 /// `restart` refuses whatever a crash leaves of a node that has not stored an entry yet.
 pub(crate) fn interrupted_starts() {
-    claim("11c When the first start fails", || {
+    claim("11c A join that fails", || {
         for calls in 0.. {
             let home = Home::new()?;
             let create = || Disk::create(home.data().as_ref(), new_member(1)?).map(drop);
@@ -29,7 +29,7 @@ pub(crate) fn interrupted_starts() {
 
 /// `restart --via` completes a `join` that the cluster has accepted, but not one that it refuses.
 pub(crate) fn interrupted_joins() {
-    claim("11c When the first start fails", || {
+    claim("11c A join that fails", || {
         // Find a mistake in the node without waiting for a timeout.
         Cluster::<Tested>::new(2)?;
         let homes = [Home::new()?, Home::new()?, Home::new()?];

@@ -157,7 +157,7 @@ fn every_node_notices_a_crash_but_lost_messages_remove_nobody() {
 
 #[test]
 fn the_halves_of_a_long_partition_never_meet_again() {
-    claim("16b Break it: a partition", || {
+    claim("16b A partition", || {
         PROGRAM.prints(&["partition"], &["100", "...xxx", "xxx..."])
     });
     // A crate from an earlier release has neither this command nor the cure, and must pass.
