@@ -7,7 +7,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant, SystemTime};
 
-use super::class_list::{COPIES, Mark};
+use super::class_list::{COPIES, ClassList, Mark};
 use super::handed_in::{Student, Submissions};
 use super::scores::{Score, Scores, State, TaskScore};
 use super::{GradeOptions, csv, gradescope, groups, junit, names, table};
@@ -115,6 +115,11 @@ pub(super) fn grade_class<'a>(
         notes: [&all.problems[..], &all.notes].concat(),
         students: Vec::new(),
     };
+    if all.list.as_ref().is_some_and(ClassList::may_hide_drafts) {
+        let note = "drafts may have got marks, because the grader does not know the worksheet's \
+                    language. Read each student's status, or download the worksheet in English";
+        scores.notes.push(note.to_owned());
+    }
     if all.is_single {
         eprintln!(
             "Grading {} as one submission.",

@@ -139,3 +139,55 @@ fn a_chapter_that_counts_because_of_other_students_is_reported() {
     assert_says(&graded(&tiny, "").0, &[note]);
     assert!(!graded(&tiny, "01 02").0.contains("for everybody"));
 }
+
+#[test]
+fn a_groups_mark_goes_to_its_members_and_not_to_the_participant_with_its_number() {
+    let tiny = Tiny::new();
+    class(
+        &tiny,
+        &[("Group 1_12_assignsubmission_file/double.rs", RIGHT)],
+    );
+    let list = "Identifier,Full name,Group,Grade,Maximum grade,Last modified (grade)\n\
+                Participant 12,Anna,Group 2,,20,-\n\
+                Participant 13,Ben,Group 1,@,20,-\n\
+                Participant 14,Chris,Group 1,@,20,-\n";
+    tiny.write("list.csv", &list.replace('@', ""));
+    tiny.write("groups.csv", "Group,A,B\nGroup 1,Ben,Chris\nGroup 2,Anna\n");
+    graded(&tiny, "01.1 --class-list list.csv --groups groups.csv");
+    assert_eq!(tiny.read("class/upload.csv"), list.replace('@', "20"));
+}
+
+#[test]
+fn a_worksheet_whose_drafts_cannot_be_recognized_is_reported_once() {
+    let tiny = Tiny::new();
+    let folders = ["Anna_1", "Ben_2"].map(|it| format!("{it}_assignsubmission_file/double.rs"));
+    class(&tiny, &[(&folders[0], RIGHT), (&folders[1], RIGHT)]);
+    // Swedish and Galician name the status as English and Spanish do. Moodle's Lithuanian leaves
+    // the last column in English.
+    let unknown = [
+        "Status,Betyg,Maxbetyg,Senast modifierat (betyg)",
+        "Estado,Cualificación,Cualificación máxima,Última modificación (cualificación)",
+        "Būsena,Įvertinimas,Didžiausias įvertinimas,Last modified (grade)",
+    ];
+    let known = [
+        "Status,Grade,Maximum Grade,Last modified (grade)",
+        "Status,Cijfer,Maximaal cijfer,Laatst gewijzigd (beoordeling)",
+        "Statut,Note,Note maximale,Dernière modification (note)",
+        "Status,Bewertung,Bestwertung,Zuletzt geändert (Bewertung)",
+        "Stato,Valutazione,Valutazione massima,Ultima modifica (valutazione)",
+        "Estado,Nota,Nota máxima,Última atualização (avaliação)",
+        "Status,Notă,Notă maximă,Ultima modificare (nota)",
+        "Estado,Calificación,Calificación máxima,Última modificación (calificación)",
+    ];
+    for header in unknown.into_iter().chain(known) {
+        let list = format!("Id,Name,{header}\nP 1,Anna,Ok,,20,-\nP 2,Ben,Ok,,20,-\n");
+        tiny.write("list.csv", &list);
+        let (said, _) = graded(&tiny, "01.1 --class-list list.csv");
+        let is_unknown = unknown.contains(&header);
+        let count = said.matches("drafts").count();
+        assert_eq!(count, usize::from(is_unknown), "{header}\n{said}");
+        if is_unknown {
+            assert_says(&said, &["Please check: drafts may have got marks"]);
+        }
+    }
+}

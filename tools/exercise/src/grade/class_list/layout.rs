@@ -69,6 +69,10 @@ const USERNAME: [&str; 4] = [
     "Nombre de usuario",
 ];
 pub(super) const RESTORE: &str = "Export it again, and leave its columns as they are";
+const CUT_DOWN: &str = "has only two columns. Export it again, and keep \"Last Name\", \
+                        \"First Name\" and \"Username\"";
+const NO_USERNAME: &str = "has no column \"Username\". Rename the column with the user names to \
+                           \"Username\". If you have deleted it, export the list again";
 
 /// Each row that looks like a platform's header, with the layout or the reason why it has none.
 pub(super) fn recognize(rows: &[Row]) -> impl Iterator<Item = (usize, Result<Layout, String>)> {
@@ -190,11 +194,16 @@ fn blackboard(header: &[String], rows: &[Row]) -> Option<Result<Layout, String>>
         })
     });
     let assignments: Vec<_> = assignments.collect();
-    (!assignments.is_empty() && header.len() > 2).then(|| {
+    // With the wrong separator, a comma in the assignment's name also makes two columns.
+    let is_cut_down = header.len() == 2 && !header[0].contains([';', '\t']);
+    (!assignments.is_empty() && (header.len() > 2 || is_cut_down)).then(|| {
+        if is_cut_down {
+            return Err(CUT_DOWN.to_owned());
+        }
         let is_english = ["Last Name", "First Name"].map(|it| position(header, it)) != [None; 2];
         let id = match USERNAME.iter().find(|it| position(header, it).is_some()) {
             Some(name) => unique(header, name)?.ok_or_else(|| missing(name))?,
-            None if is_english => return Err(missing("Username")),
+            None if is_english => return Err(NO_USERNAME.to_owned()),
             None if (3..assignments[0].column).any(|it| names_other_students(rows, 2, it)) => {
                 let name = &header[2];
                 return Err(format!(

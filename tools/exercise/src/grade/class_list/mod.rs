@@ -16,7 +16,7 @@ pub(super) use sheet::{Row, Sheet};
 use unicode_normalization::UnicodeNormalization as _;
 pub(super) use upload::Mark;
 
-use super::names::{Platform, Sender, is_number};
+use super::names::{self, Platform, Sender, is_number};
 use crate::failure::Failure;
 
 /// The maximum size of a table, in bytes.
@@ -130,9 +130,11 @@ impl ClassList {
         match sender.platform {
             other if other != self.layout.platform => None,
             // The folder of a group has the group's number, which may also be a participant's.
-            Platform::Moodle => {
-                self.only_row(|row, id| id == sender.id && self.has_name(row, sender.name))
-            }
+            Platform::Moodle => self.only_row(|row, id| {
+                id == sender.id
+                    && self.has_name(row, sender.name)
+                    && !self.belongs_to_others(row, sender.name)
+            }),
             _ => (self.only_row(|_, id| id.eq_ignore_ascii_case(sender.id)))
                 .or_else(|| self.only_row(|_, id| has_lost_zeros(id, sender.id))),
         }
@@ -142,9 +144,19 @@ impl ClassList {
     /// row has it, because it might be the name of a group.
     fn has_name(&self, row: &Row, name: &str) -> bool {
         row.cells.iter().enumerate().any(|(column, cell)| {
-            is_same_name(name, cell)
+            // An anonymous student's folder is named after the identifier, without its number.
+            let listed = cell.trim_end_matches(|it: char| column == 0 && it.is_ascii_digit());
+            is_same_name(name, listed)
                 && (column < 2 || self.only_row(|it, _| it.cell(column) == cell).is_some())
         })
+    }
+
+    /// Whether only other rows have exactly this name, as the members of a group do. Moodle removes
+    /// some punctuation from a file's name.
+    fn belongs_to_others(&self, row: &Row, name: &str) -> bool {
+        let name = name.matches(char::is_alphanumeric);
+        let is_exact = |cell: &String| cell.matches(char::is_alphanumeric).eq(name.clone());
+        !row.cells.iter().any(is_exact) && self.students().any(|it| it.1.cells.iter().any(is_exact))
     }
 
     /// The row for a folder that is named after a student: by id, name, login or mail address.
@@ -167,6 +179,11 @@ impl ClassList {
     pub(super) fn is_draft(&self, row: usize) -> bool {
         self.layout.platform == Platform::Moodle
             && moodle::is_draft(self.header(), &self.sheet.rows[row], self.assignment.column)
+    }
+
+    /// Whether this is a worksheet in a language in which `is_draft` may miss a draft.
+    pub(super) fn may_hide_drafts(&self) -> bool {
+        self.layout.platform == Platform::Moodle && !moodle::knows_drafts(self.header())
     }
 
     /// The student of this row, as the platform would name them in a download.
@@ -262,12 +279,22 @@ fn is_same_name(of_file: &str, listed: &str) -> bool {
                 || is_damaged && ascii.chars().all(|letter| rest.any(|it| it == letter))
         })
     };
+    // Moodle removes slashes, and may put a group first, as in `Group 1-Anna Berg`.
+    let has_numbers = |it: &str| numbers(of_file).ends_with(&numbers(&it.replace('/', "")));
+    if !has_numbers(listed) && !has_numbers(&listed.chars().map(escaped).collect::<String>()) {
+        return false;
+    }
     let mut words = listed
         .split([' ', '-'])
         .filter(|it| it.contains(char::is_alphabetic));
     is_equal(of_file, listed)
         || words.clone().any(is_found)
             && words.all(|it| is_found(it) || !it.contains(|it: char| it.is_ascii_alphabetic()))
+}
+
+fn numbers(name: &str) -> Vec<&str> {
+    let words = names::words(name).into_iter();
+    words.filter(|it| is_number(it)).collect()
 }
 
 #[cfg(test)]

@@ -58,16 +58,24 @@ const LANGUAGES: [Names; 4] = [
 
 /// The names of the column that tells a draft, in the languages of `DRAFT`.
 const STATUS: [&str; 6] = ["Status", "Estado", "Estatus", "État", "Stato", "Statut"];
-/// What stands for "Draft" in "Draft (not submitted)", in several languages.
-const DRAFT: [&str; 8] = [
-    "Draft",
-    "Borrador",
-    "Bozza",
-    "Brouillon",
-    "Entwurf",
-    "Kladwerk",
-    "Rascunho",
-    "Trabalho em curso",
+/// How "Draft (not submitted)" begins in several languages. "Concept" alone could name a group.
+const DRAFT: [&str; 9] = [
+    "Draft (",
+    "Borrador (",
+    "Bozza (",
+    "Brouillon (",
+    "Concept (nog niet ingestuurd)",
+    "Entwurf (",
+    "Kladwerk (",
+    "Rascunho (",
+    "Trabalho em curso (",
+];
+/// "Maximum grade" in the languages of `DRAFT` that are not in `LANGUAGES`.
+const MAXIMUM: [&str; 4] = [
+    "Maximaal cijfer",
+    "Nota máxima",
+    "Notă maximă",
+    "Valutazione massima",
 ];
 const BRACKETS: [char; 2] = [')', '）'];
 /// How our comment begins and ends. Any other comment is the teacher's.
@@ -315,8 +323,14 @@ pub(super) fn is_our_comment(cell: &str) -> bool {
 /// after the `grade` may have any text, so they count only if they are named after the status.
 pub(super) fn is_draft(header: &[String], row: &Row, grade: usize) -> bool {
     let columns = (0..header.len()).filter(|it| *it < grade || is_status(&header[*it]));
-    let mut words = columns.filter_map(|it| row.cell(it).split_once(" ("));
-    words.any(|it| DRAFT.contains(&it.0))
+    let mut cells = columns.map(|it| row.cell(it));
+    cells.any(|cell| DRAFT.iter().any(|it| cell.starts_with(it)))
+}
+
+/// Whether `DRAFT` has this header's language. Too many others share the names in `STATUS`.
+pub(super) fn knows_drafts(header: &[String]) -> bool {
+    LANGUAGES.iter().any(|it| it.is_language_of(header))
+        || MAXIMUM.iter().any(|it| position(header, it).is_some())
 }
 
 /// The number of a row that begins with `Participant 57` or `Teilnehmer/in57`.

@@ -228,3 +228,143 @@ fn in_a_file_with_any_byte_damaged_no_other_cell_changes() {
     }
     assert!(accepted > 1000, "{accepted}");
 }
+
+/// A worksheet in which participant 12 is alone in the group `own`, and two others are in `other`.
+/// It comes in each order of the columns for the name, the status and the group.
+fn worksheets(student: &str, own: &str, other: &str) -> [ClassList; 6] {
+    let rows = [
+        ["Identifier", "Full name", "Status", "Group"],
+        ["Participant 12", student, "No submission", own],
+        ["Participant 13", "Ben Cole", "Submitted", other],
+        ["Participant 14", "Dora Diaz", "Submitted", other],
+    ];
+    let orders = [
+        [1, 2, 3],
+        [1, 3, 2],
+        [2, 1, 3],
+        [2, 3, 1],
+        [3, 1, 2],
+        [3, 2, 1],
+    ];
+    orders.map(|[a, b, c]| {
+        let lines = rows.map(|it| [it[0], it[a], it[b], it[c], ",20.00,-\n"].join(","));
+        let ours = "Grade,Maximum grade,Last modified (grade)";
+        parse(lines.concat().replacen(",20.00,-", ours, 1), None).unwrap()
+    })
+}
+
+/// The row of the folder with this name and the number 12.
+fn row_of_folder(list: &ClassList, name: &str) -> Option<usize> {
+    list.row_of(&sender(&format!("{name}_12_assignsubmission_file")).unwrap())
+}
+
+#[test]
+fn groups_whose_names_differ_only_in_a_number_are_told_apart() {
+    for (folder, own) in [
+        ("Group 1", "Group 2"),
+        ("Group 1", "Group 12"),
+        ("Group 12", "Group 1"),
+        ("Group 12", "Group 2"),
+        ("Group 12", "Group 1.2"),
+        ("Group 1-2", "Group 2-1"),
+        ("Group #1", "Group #2"),
+        ("Group", "Group 2"),
+        ("Team A1", "Team A2"),
+        ("1st team", "21st team"),
+        ("#U00c9quipe 1", "Équipe 9"),
+    ] {
+        // The folder's own group is missing, as in a worksheet for a part of the class.
+        for list in worksheets("Anna Berg", own, "Others") {
+            assert_eq!(row_of_folder(&list, folder), None, "{folder}, {own}");
+        }
+    }
+}
+
+#[test]
+fn a_groups_folder_does_not_go_to_an_outsider_whose_name_or_group_is_similar() {
+    for (group, own) in [
+        ("Group 1", "Group"),
+        ("Team A1", "Team A"),
+        ("Team Red", "Red"),
+        ("Lab 2: Group 1", "Group 1"),
+        ("グループ１", "グループ２"),
+        ("Anna Berg 2", "Blue"),
+        ("Team Anna Berg", "Blue"),
+        ("Participant 1", "Blue"),
+    ] {
+        // Moodle removes colons from the names of files.
+        let folder = group.replace(':', "");
+        for list in worksheets("Anna Berg", own, group) {
+            assert_eq!(row_of_folder(&list, &folder), None, "{group}, {own}");
+        }
+    }
+}
+
+#[test]
+fn numbers_do_not_keep_a_students_own_folder_from_its_row() {
+    for (folder, student) in [
+        ("Participant", "Anna Berg"),
+        ("Group 2", "Anna Berg"),
+        ("Group 2-Anna Berg", "Anna Berg"),
+        ("Group 2-Participant", "Anna Berg"),
+        ("Anna Berg 2026001", "Anna Berg"),
+        ("Group 2-2026001 Anna Berg", "2026001 Anna Berg"),
+        ("2026001 Anna Berg", "2026/001 Anna Berg"),
+        ("Zo#U00eb M#U00fcller", "Zoë Müller"),
+        ("2026001 Zo#U00eb Li", "2026001 Zoë Li"),
+        ("Zoë Müller", "ZoÃ« MÃ¼ller"),
+    ] {
+        for list in worksheets(student, "Group 2", "Group 1") {
+            assert_eq!(row_of_folder(&list, folder), Some(1), "{folder}");
+        }
+    }
+}
+
+#[test]
+fn a_dutch_draft_is_told_from_a_submission_and_from_a_group_called_concept() {
+    for (status, is_draft) in [
+        ("Concept (nog niet ingestuurd)", true),
+        ("Concept (nog niet ingestuurd) - 2 dagen te laat", true),
+        ("Kladwerk (nog niet ingestuurd)", true),
+        ("Opdracht ingestuurd om te beoordelen", false),
+    ] {
+        let file = format!(
+            "Identificatie,Naam,Status,Groep,Cijfer,Maximaal cijfer,Laatst gewijzigd (beoordeling)\n\
+             Deelnemer 1,Anna,{status},Concept (A),,20.00,-\n"
+        );
+        assert_eq!(parse(file, None).unwrap().is_draft(1), is_draft, "{status}");
+    }
+}
+
+/// Checks that a Blackboard list is refused with `advice`, and gets its mark once it is `mended`.
+#[track_caller]
+fn helps(refused: &str, advice: &str, mended: &str) {
+    for (separator, name) in [(",", "Raft"), (";", "Raft, 1"), ("\t", "Raft, 1")] {
+        let file = |text: &str, mark| {
+            let assignment = format!("{name} [Total Pts: 9 Score] |2");
+            let text = text.replace(',', separator).replace('@', mark);
+            text.replace("Raft", &assignment)
+        };
+        let error = parse(file(refused, ""), None).unwrap_err();
+        assert!(error.contains(advice), "{error}");
+        let list = parse(file(mended, ""), None).unwrap();
+        let (upload, _) = filled(&list, EXPORTS[4].1, share(1.0));
+        assert_eq!(upload, file(mended, "9").as_bytes());
+    }
+}
+
+#[test]
+fn a_list_with_another_name_for_the_user_names_is_told_to_rename_that_column() {
+    let list = "Last Name,First Name,NetID,Raft\nLi,Bo,bo,\nNúñez,Zoë,00123,@\n";
+    let advice = "Rename the column with the user names to \"Username\"";
+    helps(list, advice, &list.replace("NetID", "Username"));
+}
+
+#[test]
+fn a_list_that_was_cut_down_to_two_columns_is_told_which_to_keep() {
+    helps(
+        "Username,Raft\nbo,\n00123,@\n",
+        "keep \"Last Name\", \"First Name\" and \"Username\"",
+        "Last Name,First Name,Username,Raft\nLi,Bo,bo,\nNúñez,Zoë,00123,@\n",
+    );
+}
