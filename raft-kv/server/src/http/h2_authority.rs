@@ -1,16 +1,14 @@
 //! Accepts calls whose `:authority` is not a host and a port.
 //!
-//! HTTP/2 allows nothing else in this field (RFC 9113, section 8.3.1). But version 3.4 of etcd's
-//! client sends `http://127.0.0.1:2379` when it asks one endpoint for its status, and version 3.5.0
-//! sends `#initially=[URL;URL]` with every call. Go's servers accept such calls, but the crate `h2`
-//! refuses them. This server does not use the value, so [`AuthorityRewriter`] overwrites it.
+//! HTTP/2 allows nothing else in this field (RFC 9113, section 8.3.1). But etcd's clients send URLs
+//! and lists of members there. Go's servers accept such calls, but the crate `h2` refuses them.
+//! This server does not use the value, so [`AuthorityRewriter`] replaces every one.
 //!
-//! The new value takes up the same bytes, so the lengths of the frames stay the same. It is not
-//! compressed, so its entry in the server's HPACK table is no larger than the client's, and the
-//! server keeps every entry that the client can refer to.
+//! The new value is one byte long. So its entry in the server's HPACK table is no larger than the
+//! client's, and the server keeps every entry that the client can refer to.
 //!
-//! A client sends the value again whenever it has dropped out of that table. So if the first header
-//! block of a connection needs a correction, all others are checked too.
+//! A value stays if it is empty, or does not end in the first frame of its block. It also stays if
+//! its name is an index into that table, because this reader has no copy of the table.
 
 use std::io;
 use std::ops::Range;
@@ -18,7 +16,6 @@ use std::pin::Pin;
 use std::task::{Context, Poll, ready};
 
 use bytes::{Buf, BytesMut};
-use hyper::http::uri::Authority;
 use tokio::io::{AsyncRead, ReadBuf};
 
 /// The length of a frame header (RFC 9113, section 4.1).
@@ -30,14 +27,20 @@ const MAX_PAYLOAD: usize = 16 << 10;
 /// The type of a frame with the headers of a request.
 const HEADERS: u8 = 1;
 
-/// The flags which indicate that other fields precede the headers in a [`HEADERS`] frame.
-const PADDED_OR_PRIORITY: u8 = 0x28;
+/// The flag of a [`HEADERS`] frame that ends with padding, and begins with its length.
+const PADDED: u8 = 0x08;
+
+/// The flag of a [`HEADERS`] frame in which five bytes of priority precede the headers.
+const PRIORITY: u8 = 0x20;
 
 /// The index of `:authority` in the HPACK static table (RFC 7541, appendix A).
 const AUTHORITY: usize = 1;
 
-/// The bit in the first byte of a string that indicates Huffman coding.
-const COMPRESSED: u8 = 0x80;
+/// That name spelled out, without and with Huffman coding (RFC 7541, section 5.2).
+const SPELLED: [&[u8]; 2] = [b"\x0a:authority", b"\x88\xb8\x3b\x53\x39\xec\x32\x7d\x7f"];
+
+/// The new value, after its length.
+const REPLACEMENT: &[u8] = b"\x01x";
 
 /// Reads what an HTTP/2 client sends after the connection's preface.
 pub(crate) struct AuthorityRewriter<R> {
@@ -46,8 +49,6 @@ pub(crate) struct AuthorityRewriter<R> {
     held: BytesMut,
     /// Complete frames that the server has not read yet.
     ready: BytesMut,
-    /// Whether a header block has been corrected.
-    has_rewritten: bool,
     /// Whether the rest of the connection passes unchanged.
     is_done: bool,
 }
@@ -67,39 +68,30 @@ impl<R> AuthorityRewriter<R> {
             inner,
             held: BytesMut::new(),
             ready: BytesMut::new(),
-            has_rewritten: false,
             is_done: true,
         }
     }
 
-    /// Moves complete frames from `held` to `ready`. Once it is clear that the client needs no
-    /// corrections, moves all data.
+    /// Moves complete frames from `held` to `ready`. If the connection is ending, moves all data.
     fn release(&mut self) {
-        let mut end = 0;
-        while let Some(&[a, b, c, kind, flags, ..]) = self.held.get(end..end + FRAME_HEADER) {
-            let payload = end + FRAME_HEADER;
-            end = payload + u32::from_be_bytes([0, a, b, c]) as usize;
-            if end - payload > MAX_PAYLOAD {
-                self.is_done = true;
+        while let Some(&[a, b, c, kind, ..]) = self.held.get(..FRAME_HEADER) {
+            let length = u32::from_be_bytes([0, a, b, c]) as usize;
+            self.is_done |= length > MAX_PAYLOAD;
+            if self.is_done || self.held.len() < FRAME_HEADER + length {
                 break;
             }
-            let Some(block) = self.held.get_mut(payload..end) else {
-                end = payload - FRAME_HEADER;
-                break;
-            };
-            if kind == HEADERS {
-                // Headers that cannot be parsed stay as they are, and the server refuses them.
-                self.has_rewritten |= flags & PADDED_OR_PRIORITY == 0 && correct(block).is_some();
-                if !self.has_rewritten {
-                    self.is_done = true;
-                    break;
-                }
+            let mut frame = self.held.split_to(FRAME_HEADER + length);
+            // Headers that cannot be parsed stay as they are, and the server refuses them.
+            if kind == HEADERS
+                && let Some(value) = find_authority(&frame)
+            {
+                replace(&mut frame, value);
             }
+            self.ready.unsplit(frame);
         }
         if self.is_done {
-            end = self.held.len();
+            self.ready.unsplit(self.held.split());
         }
-        self.ready = self.held.split_to(end);
     }
 }
 
@@ -120,8 +112,8 @@ impl<R: AsyncRead + Unpin> AsyncRead for AuthorityRewriter<R> {
             if this.is_done {
                 return Pin::new(&mut this.inner).poll_read(context, buffer);
             }
-            let mut space = [0; 4096];
-            let mut read = ReadBuf::new(&mut space);
+            let mut space = [std::mem::MaybeUninit::uninit(); MAX_PAYLOAD];
+            let mut read = ReadBuf::uninit(&mut space);
             ready!(Pin::new(&mut this.inner).poll_read(context, &mut read))?;
             this.is_done = read.filled().is_empty();
             this.held.extend_from_slice(read.filled());
@@ -130,10 +122,17 @@ impl<R: AsyncRead + Unpin> AsyncRead for AuthorityRewriter<R> {
     }
 }
 
-/// Corrects the `:authority` in a block of headers (RFC 7541, section 6). Returns `None` if the
-/// block needs no correction or is malformed.
-fn correct(block: &mut [u8]) -> Option<()> {
-    let mut at = 0;
+/// Locates the length and value of `:authority` in a [`HEADERS`] frame (RFC 7541, section 6).
+fn find_authority(frame: &[u8]) -> Option<Range<usize>> {
+    let flags = *frame.get(4)?;
+    let (mut block, mut at) = (frame, FRAME_HEADER);
+    if flags & PADDED != 0 {
+        block = &frame[..frame.len().checked_sub(usize::from(*frame.get(at)?))?];
+        at += 1;
+    }
+    if flags & PRIORITY != 0 {
+        at += 5;
+    }
     loop {
         let (prefix, has_value) = match *block.get(at)? {
             0x80.. => (7, false),     // an indexed header, with its value
@@ -145,32 +144,22 @@ fn correct(block: &mut [u8]) -> Option<()> {
         if !has_value {
             continue;
         }
-        if name == 0 {
-            string(block, &mut at)?;
-        }
-        let length = at;
-        let (is_compressed, value) = string(block, &mut at)?;
-        if name == AUTHORITY {
-            let value = block.get_mut(value)?;
-            is_invalid(value, is_compressed).then(|| value.fill(b'x'))?;
-            block[length] &= !COMPRESSED;
-            return Some(());
+        let is_spelled = name == 0 && SPELLED.contains(&&block[string(block, &mut at)?]);
+        let value = string(block, &mut at)?;
+        if name == AUTHORITY || is_spelled {
+            return (value.len() >= REPLACEMENT.len()).then_some(value);
         }
     }
 }
 
-/// Whether the server would refuse this value. A compressed value is recognized by the Huffman code
-/// of its beginning (RFC 7541, appendix B).
-fn is_invalid(value: &[u8], is_compressed: bool) -> bool {
-    if !is_compressed {
-        return !value.is_empty() && Authority::try_from(value).is_err();
-    }
-    matches!(
-        value,
-        [0x9d, 0x29, 0xae, 0xe3, 0x0c, ..] // `http://`
-            | [0x9d, 0x29, 0xad, 0x17, 0x18, 0x60..=0x63, ..] // `https://`
-            | [0xff, 0xa0..=0xaf, ..] // `#`
-    )
+/// Puts [`REPLACEMENT`] in the place of `value`, which is at least as long, and shortens the frame.
+fn replace(frame: &mut BytesMut, value: Range<usize>) {
+    let end = value.start + REPLACEMENT.len();
+    frame[value.start..end].copy_from_slice(REPLACEMENT);
+    frame.copy_within(value.end.., end);
+    frame.truncate(frame.len() - (value.end - end));
+    let length = ((frame.len() - FRAME_HEADER) as u64).to_be_bytes();
+    frame[..3].copy_from_slice(&length[5..]);
 }
 
 /// Reads an integer that begins in the last `prefix` bits of a byte (RFC 7541, section 5.1).
@@ -196,65 +185,13 @@ fn integer(block: &[u8], at: &mut usize, prefix: u32) -> Option<usize> {
     None
 }
 
-/// Returns the location of a string, and whether it is compressed (RFC 7541, section 5.2).
-fn string(block: &[u8], at: &mut usize) -> Option<(bool, Range<usize>)> {
-    let is_compressed = *block.get(*at)? & COMPRESSED != 0;
-    let length = integer(block, at, 7)?;
+/// Returns the location of a complete string, including its length (RFC 7541, section 5.2).
+fn string(block: &[u8], at: &mut usize) -> Option<Range<usize>> {
     let start = *at;
+    let length = integer(block, at, 7)?;
     *at += length;
-    Some((is_compressed, start..*at))
+    (*at <= block.len()).then_some(start..*at)
 }
 
 #[cfg(test)]
-mod tests {
-    use tokio::io::{AsyncReadExt, AsyncWriteExt, duplex};
-
-    use super::*;
-
-    fn frame(kind: u8, payload: &[u8]) -> Vec<u8> {
-        let length = u8::try_from(payload.len()).expect("the payload is short");
-        [&[0, 0, length, kind, 4, 0, 0, 0, 1], payload].concat()
-    }
-
-    /// Returns what the server reads when the client's bytes arrive one at a time.
-    async fn read(sent: &[u8]) -> Vec<u8> {
-        let (mut client, server) = duplex(1);
-        let mut received = Vec::new();
-        let mut reader = AuthorityRewriter::new(server);
-        let (sending, reading) = tokio::join!(
-            async {
-                client.write_all(sent).await?;
-                client.shutdown().await
-            },
-            reader.read_to_end(&mut received)
-        );
-        sending.and(reading).expect("both ends are open");
-        received
-    }
-
-    #[tokio::test]
-    async fn only_the_authority_is_changed() {
-        let headers = |authority: &[u8]| {
-            // POST, an unknown header, and the authority.
-            let block = [b"\x83\x00\x01a\x01b\x41\x15", authority].concat();
-            frame(HEADERS, &block)
-        };
-        let (url, valid) = (b"http://127.0.0.1:2379", &[b'x'; 21]);
-        let data = frame(0, b"\x41\x07http://");
-        let before = frame(4, b"\x00\x03\x00\x00\x00\x64");
-        let sent = [&before[..], &headers(url), &data, &headers(url)].concat();
-        let expected = [&before[..], &headers(valid), &data, &headers(valid)].concat();
-        assert_eq!(read(&sent).await, expected);
-        assert_eq!(read(&expected).await, expected);
-    }
-
-    #[tokio::test]
-    async fn malformed_and_incomplete_frames_pass_unchanged() {
-        let long = [&[0xff, 0xff, 0xff, HEADERS, 4, 0, 0, 0, 1], &[0; 99][..]].concat();
-        let endless = frame(HEADERS, &[0xff; 50]);
-        let beyond = frame(HEADERS, b"\x41\x7fhttp://");
-        for sent in [&long[..], &endless, &beyond, &endless[..20], b"abc", b""] {
-            assert_eq!(read(sent).await, sent);
-        }
-    }
-}
+mod tests;

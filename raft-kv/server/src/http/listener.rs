@@ -424,22 +424,27 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn etcdctl_3_4_may_send_a_url_as_the_authority() {
+    async fn a_client_may_send_any_authority_and_a_host_too() {
         let (address, _stop, _serving) = start(Limits::default()).await;
-        let compressed = b"\x8f\x9d\x29\xae\xe3\x0c\x04\x4e\xae\x05\xc0\xb8\x6e\x09\x97\x5f";
+        let compressed = b"\x41\x8f\x9d\x29\xae\xe3\x0c\x04\x4e\xae\x05\xc0\xb8\x6e\x09\x97\x5f";
         for authority in [
-            &b"\x15http://127.0.0.1:2379"[..],
+            &b"\x41\x15http://127.0.0.1:2379"[..],
             compressed,
-            b"\x09https://a",
-            b"\x87\x9d\x29\xad\x17\x18\x60\x7f",
+            b"\x41\x09https://a",
+            b"\x41\x87\x9d\x29\xad\x17\x18\x60\x7f",
+            // As from gRPC's C core.
+            b"\x40\x0a:authority\x07a:1,b:2",
+            // The second header is `host`, which no longer equals the rewritten authority.
+            b"\x41\x03a:1\x66\x03a:1",
+            b"\x41\x07a:1,b:2\x66\x07a:1,b:2",
         ] {
             let mut client = TcpStream::connect(&address)
                 .await
                 .expect("the server accepts");
-            let length = u8::try_from(authority.len() + 4).expect("the authority is short");
+            let length = u8::try_from(authority.len() + 3).expect("the authority is short");
             let settings = [0, 0, 0, 4, 0, 0, 0, 0, 0];
             let headers = [0, 0, length, 1, 5, 0, 0, 0, 1];
-            let get = b"\x82\x86\x84\x41";
+            let get = b"\x82\x86\x84";
             let request = [PREFACE, &settings, &headers, get, authority].concat();
             client.write_all(&request).await.expect("the server reads");
             // The first frame on the request's stream is the answer, or the refusal.
@@ -455,7 +460,7 @@ mod tests {
                 let read = client.read_exact(&mut payload).await;
                 read.expect("the frame is complete");
             };
-            assert_eq!(kind, 1, "the server refused the call");
+            assert_eq!(kind, 1, "the server refused {}", authority.escape_ascii());
         }
     }
 

@@ -126,6 +126,8 @@ impl Router {
         } = &*self.0;
         let (path, query) = (request.uri().path(), request.uri().query());
         let is_get = matches!(*request.method(), Method::GET | Method::HEAD);
+        // HAProxy checks with OPTIONS by default.
+        let is_check = is_get || request.method() == Method::OPTIONS;
         match Probe::parse(request.uri()) {
             Some(probe) if !calls.is_stopping() => return probe.answer(member).await,
             Some(probe) if probe.is_liveness => return health::report(Ok(())),
@@ -135,8 +137,8 @@ impl Router {
         match path {
             "/metrics" => page("text/plain; version=0.0.4", self.metrics().await),
             "/health" if calls.is_stopping() => health::report(Err(STOPPING)),
+            "/health" if is_check => health::health(member, query.unwrap_or_default()).await,
             "/health" | "/version" | "/peers" if !is_get => wrong_method(path, "GET"),
-            "/health" => health::health(member, query.unwrap_or_default()).await,
             "/version" => {
                 let version = json!({ "etcdserver": VERSION, "etcdcluster": "3.5.0" });
                 page("application/json", version.to_string())
@@ -217,6 +219,16 @@ mod tests {
         };
         assert!(get("/health").await.contains("\"health\":\"true\""));
         assert!(get("/version").await.contains(VERSION));
+        // HAProxy checks with OPTIONS by default, and a browser asks for permission with it.
+        for (path, status) in [("/health", 200), ("/readyz", 200), ("/v3/kv/put", 405)] {
+            let request = Request::options(path).header("origin", "https://example.org");
+            let request = request.header("access-control-request-method", "POST");
+            let request = request.body(Body::empty()).expect("the request is valid");
+            let response = router.answer(request).await;
+            assert_eq!(response.status(), status, "{path}");
+            let mut names = response.headers().keys();
+            assert!(!names.any(|name| name.as_str().starts_with("access-control")));
+        }
         let page = get("/metrics").await;
         let value = |name: &str| {
             let line = page.lines().find_map(|line| line.strip_prefix(name));
