@@ -3,7 +3,8 @@
 use std::fs;
 use std::io::{Seek, SeekFrom, Write};
 use std::path::Path;
-use std::time::Duration;
+use std::process::Command;
+use std::time::{Duration, Instant};
 
 use raft_kv_server::proto::etcdserverpb::alarm_request::AlarmAction;
 use raft_kv_server::proto::etcdserverpb::kv_client::KvClient;
@@ -18,7 +19,7 @@ use raft_node::Machine;
 use tonic::Code;
 
 use crate::space::{alarm, alarms, disarm, status};
-use crate::support::{Member, Sandbox, http, put, start_all, until};
+use crate::support::{Member, Sandbox, http, output, put, start_all, until};
 
 const RIGHT: &str = "balance=1000;";
 
@@ -100,6 +101,35 @@ async fn cluster(sandbox: &Sandbox, options: &str) -> [Member; 3] {
         until("a linearizable read", async || member.all_at(0).await.ok()).await;
     }
     members
+}
+
+/// Waits until every member has computed `count` more hashes.
+async fn rounds(members: &[&Member], count: f64) {
+    for member in members {
+        let hashes = async || member.metric("raft_kv_hash_checks_total").await;
+        let before = until("the metric", hashes).await;
+        until("more hashes", async || {
+            hashes().await.filter(|now| *now >= before + count)
+        })
+        .await;
+    }
+}
+
+/// Returns the leader and its term, once these members agree on them.
+async fn leader<'a>(members: [&'a Member; 2]) -> (&'a Member, u64) {
+    until("a leader", async || {
+        let (one, other) = (status(members[0]).await, status(members[1]).await);
+        let ids = [one.header?.member_id, other.header?.member_id];
+        let at = ids
+            .iter()
+            .position(|id| *id == one.leader && *id == other.leader)?;
+        Some((members[at], one.raft_term))
+    })
+    .await
+}
+
+fn warnings(member: &Member) -> usize {
+    member.log().matches("hashkv").count()
 }
 
 async fn id(member: &Member) -> u64 {
@@ -293,6 +323,109 @@ async fn members_that_agree_compare_again_and_again_and_keep_serving() {
     })
     .await;
     assert!(members.iter().all(|it| !it.log().contains("CORRUPT")));
+}
+
+#[tokio::test]
+async fn restarts_cause_no_warning_about_hashes_and_a_member_that_differs_only_one() {
+    let sandbox = Sandbox::new();
+    let mut members = cluster(&sandbox, "--corrupt-check-time 100ms").await;
+    for at in 0..3 {
+        members[at].kill();
+        rounds(&[&members[(at + 1) % 3]], 2.0).await;
+        members[at].start().await;
+        rounds(&members.each_ref(), 2.0).await;
+    }
+    assert_eq!(members.each_ref().map(warnings), [0; 3]);
+
+    let [a, b, mut c] = members;
+    c.stop().await;
+    tamper(&sandbox.path("c.etcd/member"), change_a_value);
+    c.spawn();
+    until_refused(&c, "differs from that of the majority").await;
+    leader([&a, &b]).await.0.logged(r#"member "c""#).await;
+    rounds(&[&a, &b], 4.0).await;
+    assert!(warnings(&a) <= 1 && warnings(&b) <= 1);
+}
+
+/// Lets `a` keep entries that `b` and `c` lack, with a term that those two then use again.
+async fn use_a_term_twice(sandbox: &Sandbox, members: &mut [Member; 3]) {
+    let replace = |from: &str, to: &str| {
+        let _ = fs::remove_dir_all(sandbox.path(to));
+        let mut copy = Command::new("cp");
+        output(copy.arg("-R").args([from, to].map(|it| sandbox.path(it)))).unwrap();
+    };
+    members.iter_mut().for_each(Member::kill);
+    let names = ["a", "b", "c"];
+    for name in names {
+        replace(&format!("{name}.etcd"), name);
+    }
+    // After a split vote, the two terms differ.
+    for _ in 0..20 {
+        let mut terms = Vec::new();
+        for (at, writes) in [(0, 20), (1, 60)] {
+            for name in [names[at], "c"] {
+                replace(name, &format!("{name}.etcd"));
+            }
+            members[at].spawn();
+            members[2].start().await;
+            for count in 0..writes {
+                members[2].put(&format!("{}/{count}", names[at]), "").await;
+            }
+            until("all writes", async || members[at].all_at(0).await.ok()).await;
+            terms.push(leader([&members[at], &members[2]]).await.1);
+            if terms.len() == 2 && terms[0] == terms[1] {
+                return;
+            }
+            members.iter_mut().for_each(Member::kill);
+        }
+    }
+    panic!("the terms never matched");
+}
+
+/// The manual forbids starting from an old copy, because this is what can happen.
+#[tokio::test]
+async fn the_leader_warns_about_a_member_whose_log_has_diverged() {
+    let sandbox = Sandbox::new();
+    let mut members = cluster(&sandbox, "--corrupt-check-time 1s").await;
+    use_a_term_twice(&sandbox, &mut members).await;
+    let [mut a, b, c] = members;
+    a.start().await;
+    let has_lost_write = async |member: &Member| {
+        let found = until("a read", async || member.all_at(0).await.ok()).await;
+        found.kvs.iter().any(|it| it.key == "a/0")
+    };
+    assert!(has_lost_write(&a).await && !has_lost_write(&b).await);
+
+    let (leader, _) = leader([&b, &c]).await;
+    let (target_id, name) = (id(&a).await, r#"member "a""#);
+    let warning = long_wait(leader, name).await;
+    assert!(
+        warning.contains(&format!("(id {target_id:x})")),
+        "{warning}"
+    );
+    b.put("after", "the warning").await;
+
+    // As the leader, `a` applies no hash but its own.
+    let mut client = MaintenanceClient::new(leader.channel());
+    client
+        .move_leader(MoveLeaderRequest { target_id })
+        .await
+        .unwrap();
+    for name in [r#"member "b""#, r#"member "c""#] {
+        let warning = long_wait(&a, name).await;
+        assert!(warning.contains("no hash"), "{warning}");
+    }
+}
+
+/// Waits for a log line, and allows for the minute that the leader gives a slow member.
+async fn long_wait(member: &Member, text: &str) -> String {
+    let start = Instant::now();
+    until("the end of that minute", async || {
+        let is_over = start.elapsed() > harness::TIMEOUT / 2;
+        (is_over || member.log().contains(text)).then_some(())
+    })
+    .await;
+    member.logged(text).await
 }
 
 #[tokio::test]

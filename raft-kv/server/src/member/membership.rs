@@ -182,7 +182,7 @@ pub(crate) async fn urls_to_join(member: &Member) -> Result<Vec<String>, Status>
     Ok(started.filter_map(own).collect())
 }
 
-async fn find(member: &Member, id: u64) -> Result<pb::Member, Status> {
+pub(crate) async fn find(member: &Member, id: u64) -> Result<pb::Member, Status> {
     let found = members(member)
         .await?
         .into_iter()

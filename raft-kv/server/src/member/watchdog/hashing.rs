@@ -8,6 +8,7 @@
 //! A hash reads the whole history, so it also finds damage in old data before a backup or a follower
 //! needs it. For that reason, a member that is alone hashes its history too.
 
+use std::collections::BTreeMap;
 use std::io;
 use std::io::ErrorKind::{Interrupted, NotConnected};
 use std::sync::atomic::Ordering;
@@ -27,7 +28,7 @@ use super::records;
 use super::space::ALARMED;
 use crate::errors;
 use crate::formats::{HASH_PREFIX, ROUND_RECORD};
-use crate::member::{Member, Shared, blocking, random_id};
+use crate::member::{Member, Shared, blocking, membership, random_id};
 use crate::state::Records;
 use crate::state::checkpoint::Captured;
 
@@ -48,6 +49,9 @@ const GRACE: Duration = Duration::from_secs(60);
 
 /// The minimum interval between the rounds that a member begins for its own sake.
 const RETRY: Duration = Duration::from_secs(10);
+
+/// The minimum interval between the leader's warnings about one member.
+const QUIET: Duration = Duration::from_secs(3600);
 
 /// The summary of a member's data. Members of different versions compare these, so the way to
 /// compute one must not change within a cluster version.
@@ -127,6 +131,8 @@ struct Rounds {
     took: Duration,
     /// When this member begins a round because its data has not been compared yet.
     own_round: Option<Instant>,
+    /// When this member last warned about each of the others.
+    warned: BTreeMap<u64, Instant>,
 }
 
 /// Takes part in rounds until the member stops.
@@ -137,6 +143,7 @@ pub(super) async fn run(member: Weak<Shared>) {
         revision: 0,
         took: Duration::ZERO,
         own_round: Some(Instant::now()),
+        warned: BTreeMap::new(),
     };
     while let Some(member) = member.upgrade().map(Member::from) {
         let Some(status) = member.node().status().await else {
@@ -161,7 +168,9 @@ pub(super) async fn run(member: Weak<Shared>) {
 impl Rounds {
     async fn step(&mut self, member: &Member, status: &raft_node::Status) -> Result<(), Status> {
         let is_wanted = self.own_round.is_some_and(|time| time <= Instant::now());
-        if is_wanted || member.is_leader() && self.is_due(member, status) {
+        let is_due = member.is_leader() && self.is_due(member, status);
+        self.warn(member, status, is_due).await;
+        if is_wanted || is_due {
             begin(member).await?;
             self.own_round = None;
         }
@@ -169,6 +178,31 @@ impl Rounds {
             self.answer(member).await?;
         }
         Ok(())
+    }
+
+    /// As the leader, names each connected member whose hash differs, or is missing when the round
+    /// `is_over`. One whose log has diverged skips the others' reports, so it cannot judge itself.
+    async fn warn(&mut self, member: &Member, status: &raft_node::Status, is_over: bool) {
+        self.warned.retain(|_, when| when.elapsed() < QUIET);
+        let records = member.records();
+        let Some(own) = digest_of(&records, status.id).filter(|_| member.is_leader()) else {
+            return;
+        };
+        for &id in &status.reachable {
+            let fault = match digest_of(&records, id) {
+                _ if self.warned.contains_key(&id) => continue,
+                Some(digest) if digest != own => "a hash that differs from the leader's",
+                None if is_over => "no hash in time: it is slow, or its log is not the leader's",
+                _ => continue,
+            };
+            let name = membership::find(member, id).await.unwrap_or_default().name;
+            tracing::warn!(
+                "member {name:?} (id {id:x}) has reported {fault}. To see whose data is wrong, \
+                 run `etcdctl endpoint hashkv --cluster --rev {}`",
+                own.revision
+            );
+            self.warned.insert(id, Instant::now());
+        }
     }
 
     /// Reads the history of a member that is alone, if a round would be due.
