@@ -269,7 +269,7 @@ impl<S: Storage> RawNode<S> {
     /// caught up. Otherwise, nothing commits after it, not even a change that would undo it. So add
     /// a new node as a learner, and promote it once it has caught up.
     ///
-    /// After any change, switch off an old or a new voter only when a majority of the new
+    /// After any change, switch off an old or a new voter only when a majority of all the new
     /// configuration's voters, not counting that node, have applied the change and have made its
     /// commit index [durable](RawNode::apply_conf_change). With a joint configuration, they must
     /// also have applied the change that leaves it. Otherwise, they may still need that node's

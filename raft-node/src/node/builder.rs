@@ -200,9 +200,10 @@ impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
     /// start. If some are missing, the majority first waits 30 ticks for them.
     /// It is also fine to give the list to one node only, and let the others [`join`](Builder::join)
     /// that node. But a latecomer with only `join` waits until the others have a majority without
-    /// it, because it may have lost its directory. If it has never run, give it the list once.
-    /// **First stop all other nodes that have no data**, because even those with only `join` would
-    /// help it to found an empty cluster. Start them again when it has [joined](crate::Node::joined).
+    /// it, because it may have lost its directory. If no member has ever run at its address,
+    /// **first stop all other nodes that have no data**, because even those with only `join` would
+    /// help it to found an empty cluster. Then give it the list once, and start the others again
+    /// when its [`start`](Builder::start) has returned.
     ///
     /// All listed nodes are voters from the start, so any majority that has the list can work,
     /// whichever nodes are lost at whichever step. But if one of the first nodes has an `id`,

@@ -167,8 +167,10 @@ async fn a_latecomer_that_only_joins_is_told_how_to_complete_the_majority() {
     a.stop().await;
 
     let why = reason_to_wait(&site, "c", LONG_OUTAGE).await;
-    let advice = "if no member has ever run at this address, start this node once with the list \
-        of initial members (`Builder::bootstrap_with`)";
+    let advice = "if no member has ever run at this address, first stop all other nodes that have \
+        no data, or together they could found an empty cluster. Then start this node once with the \
+        list of initial members (`Builder::bootstrap_with`), and start the others again when its \
+        `start` has returned";
     assert!(why.contains(advice), "{why}");
     // `b` still holds the request to join, and must not add `c` a second time.
     let c = configure::<List>(&site, "c", true).start().await.unwrap();
@@ -201,6 +203,21 @@ async fn the_advice_to_a_latecomer_founds_nothing_if_the_last_member_with_data_f
     let a = start("a", false).start().await.unwrap();
     let c = start("c", true).start().await.unwrap();
     all_have_the_data(&[a, start("b", false).start().await.unwrap(), c]).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn nodes_whose_first_start_lacks_is_founding_are_told_to_found_the_cluster() {
+    let site = Site::new();
+    let wait = |host| reason_to_wait(&site, host, 2 * LONG_OUTAGE);
+    for why in <[_; 2]>::from(tokio::join!(wait("a"), wait("b"))) {
+        assert!(
+            why.contains("Only if this cluster has never existed, found it"),
+            "{why}"
+        );
+        // The manual of raft-kv recognises the advice to a latecomer by this name.
+        assert!(!why.contains("bootstrap_with"), "{why}");
+    }
+    start_all::<List>(&site, true).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -301,13 +318,11 @@ async fn the_old_id_of_a_wiped_learner_blocks_an_upgrade_until_it_is_removed_as_
     let advice = format!("call `Node::remove({})`", learner.id());
     assert!(refusal.to_string().contains(&advice), "{refusal}");
 
-    says("[`remove`] the lower of the two ids that [`status`] lists at its address");
+    says("[`remove`] the one that the node running there does not report as its own");
     let mut members = voter.status().await.unwrap().members;
     members.retain(|_, address| address == successor.address());
-    assert_eq!(
-        members.into_keys().collect::<Vec<_>>(),
-        [learner.id(), successor.id()]
-    );
+    members.remove(&successor.id());
+    assert_eq!(members.into_keys().collect::<Vec<_>>(), [learner.id()]);
     voter.remove(learner.id()).await.unwrap();
     eventually(async || voter.propose(New::Refund).await).await;
 }

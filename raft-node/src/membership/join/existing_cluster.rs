@@ -17,10 +17,11 @@ use crate::transport::{
 };
 
 const LATECOMER: &str = "this node needs a majority to join, because it may have lost its \
-    directory. Start the missing members. Or, if no member has ever run at this address, start \
-    this node once with the list of initial members (`Builder::bootstrap_with`). If one has run \
-    here, that can lose acknowledged writes. First stop all other nodes that have no data until \
-    this one has joined, or together they could found an empty cluster";
+    directory. Start the missing members. Or, if no member has ever run at this address, first \
+    stop all other nodes that have no data, or together they could found an empty cluster. Then \
+    start this node once with the list of initial members (`Builder::bootstrap_with`), and start \
+    the others again when its `start` has returned. If a member has run at this address, these \
+    steps can lose acknowledged writes";
 
 impl<T: Transport> Joiner<T> {
     /// Makes one attempt to enter `cluster`, whose member at the address `first` is running.
@@ -51,9 +52,11 @@ impl<T: Transport> Joiner<T> {
                 .elapsed()
                 >= SILENCE
             {
-                let why = "a member has not said which nodes it expects. It may be starting. If it \
-                           runs an older version, tell this node to join it";
-                progress.cannot_join(first, why);
+                let why = "cannot join yet: one of the members has not said which nodes it expects. \
+                    It may be starting. If it was admitted but has no entries (`Status::last` is \
+                    0), stop it until this node has started. If it runs an older version, tell \
+                    this node to join it";
+                progress.warn(first, why.to_owned());
             }
             return Ok(None);
         }

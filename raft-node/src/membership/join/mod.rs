@@ -37,7 +37,8 @@ const GRACE_TICKS: u32 = 30;
 const SILENCE: Duration = Duration::from_secs(5);
 
 const NO_MAJORITY: &str = "start the missing members, including any that you have just restored. \
-    Only if a majority has lost its directories and none is restored yet, see `raft_node::backup`";
+    Only if a majority has lost its directories and none is restored yet, see `raft_node::backup`. \
+    Only if this cluster has never existed, found it by starting its nodes as initial members";
 
 static READ_CHARTER: Question = Question::Charter(Proposal::Read);
 
