@@ -38,11 +38,14 @@ fn the_help_names_every_command() {
 #[test]
 fn the_book_is_found_from_any_folder_of_the_workspace() {
     let book = Book::new();
-    let mut command = book.command(&["build"]);
-    command.current_dir(book.path("chapters/01/src"));
-    let output = command.output().expect("to run the tool");
-    assert!(output.status.success());
-    assert!(book.path("target/book/page.html").is_file());
+    book.write("book/book.toml", include_str!("../../../../book/book.toml"));
+    for folder in ["chapters/01/src", "book", "book/src"] {
+        let mut command = book.command(&["build"]);
+        command.current_dir(book.path(folder));
+        let output = command.output().expect("to run the tool");
+        assert!(output.status.success(), "{folder}");
+        std::fs::remove_file(book.path("target/book/page.html")).expect(folder);
+    }
 }
 
 #[test]
