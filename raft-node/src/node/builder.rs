@@ -335,7 +335,7 @@ impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
     /// If such a node loses its directory, it joins under a new id, but the old id stays a member.
     /// That member never answers and is never upgraded, so it blocks new commands and versions.
     /// [`Node::status`](crate::Node::status) lists both ids at the node's address:
-    /// [`remove`](crate::Node::remove) the lower one.
+    /// [`remove`](crate::Node::remove) the one that is not the `id` of the node running there.
     pub fn stay_learner(mut self) -> Self {
         self.asks_for_vote = false;
         self

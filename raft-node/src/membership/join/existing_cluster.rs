@@ -54,8 +54,8 @@ impl<T: Transport> Joiner<T> {
             {
                 let why = "cannot join yet: one of the members has not said which nodes it expects. \
                     It may be starting. If it was admitted but has no entries (`Status::last` is \
-                    0), stop it until this node has started. If it runs an older version, tell \
-                    this node to join it";
+                    0), stop it, and start it again when this node has started or a missing member \
+                    is back. If it runs an older version, tell this node to join it";
                 progress.warn(first, why.to_owned());
             }
             return Ok(None);
