@@ -4,11 +4,11 @@ Such a target needs IPv4 addresses, not host names. For IPv6, write `ipv6:[::1]:
 """
 
 import asyncio
-import socket
 import sys
+from socket import gethostbyname
 from urllib.parse import urlsplit
 
-import aetcd
+import aetcd  # type: ignore[import-not-found, unused-ignore]
 
 KEY = b"examples/python/members"
 
@@ -17,7 +17,7 @@ async def main() -> None:
     endpoint = urlsplit(sys.argv[1])
     async with aetcd.Client(endpoint.hostname, endpoint.port) as client:
         urls = [urlsplit(url) async for member in client.members() for url in member.client_urls]
-    addresses = [f"{socket.gethostbyname(url.hostname)}:{url.port}" for url in [endpoint, *urls]]
+    addresses = [f"{gethostbyname(str(url.hostname))}:{url.port}" for url in [endpoint, *urls]]
 
     # aetcd joins its two arguments with a colon.
     target = "ipv4:" + ",".join(addresses)

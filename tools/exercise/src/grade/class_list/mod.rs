@@ -140,23 +140,38 @@ impl ClassList {
         }
     }
 
-    /// Moodle puts the name into one of the first two columns. Elsewhere, it counts only if no other
-    /// row has it, because it might be the name of a group.
+    /// Moodle puts the student's name into one of the first two columns. Any other may have a group's.
+    fn may_name_groups(&self, column: usize) -> bool {
+        let title = self.header().get(column);
+        column >= 2 || title.is_some_and(|it| moodle::is_group(it))
+    }
+
+    /// A cell that may name a group counts only if it has the same numbers, and if no other row's
+    /// fits as well.
     fn has_name(&self, row: &Row, name: &str) -> bool {
+        let is_similar = |cell: &str| is_same_name(name, cell) && has_same_numbers(name, cell);
         row.cells.iter().enumerate().any(|(column, cell)| {
-            // An anonymous student's folder is named after the identifier, without its number.
-            let listed = cell.trim_end_matches(|it: char| column == 0 && it.is_ascii_digit());
-            is_same_name(name, listed)
-                && (column < 2 || self.only_row(|it, _| it.cell(column) == cell).is_some())
+            if !self.may_name_groups(column) {
+                return is_same_name(name, cell);
+            }
+            let fits_as_well = |other: &str| {
+                is_exactly(name, other) || !is_exactly(name, cell) && is_similar(other)
+            };
+            is_similar(cell)
+                && self
+                    .only_row(|it, _| fits_as_well(it.cell(column)))
+                    .is_some()
         })
     }
 
-    /// Whether only other rows have exactly this name, as the members of a group do. Moodle removes
-    /// some punctuation from a file's name.
+    /// Whether only other rows have exactly this name, as the members of a group do.
     fn belongs_to_others(&self, row: &Row, name: &str) -> bool {
-        let name = name.matches(char::is_alphanumeric);
-        let is_exact = |cell: &String| cell.matches(char::is_alphanumeric).eq(name.clone());
-        !row.cells.iter().any(is_exact) && self.students().any(|it| it.1.cells.iter().any(is_exact))
+        let is_in_group = |row: &Row| {
+            let mut cells = row.cells.iter().enumerate();
+            cells.any(|(column, cell)| self.may_name_groups(column) && is_exactly(name, cell))
+        };
+        !row.cells.iter().any(|it| is_exactly(name, it))
+            && self.students().any(|it| is_in_group(it.1))
     }
 
     /// The row for a folder that is named after a student: by id, name, login or mail address.
@@ -250,14 +265,6 @@ pub(super) fn words(name: &str) -> BTreeSet<String> {
 /// Whether a file's name has the `listed` name. Letters outside ASCII do not always survive an
 /// archive or a spreadsheet, so they may differ, as long as at least one word is recognized.
 fn is_same_name(of_file: &str, listed: &str) -> bool {
-    // Without a locale, `unzip` writes `ë` as `#U00eb`.
-    let escaped = |it: char| {
-        if it.is_ascii() {
-            it.to_string()
-        } else {
-            format!("#U{:04x}", u32::from(it))
-        }
-    };
     let letters = |text: &str| -> String {
         text.to_lowercase()
             .nfc()
@@ -266,8 +273,7 @@ fn is_same_name(of_file: &str, listed: &str) -> bool {
     };
     let is_equal = |one: &str, other: &str| {
         let own = letters(one);
-        !own.is_empty()
-            && (own == letters(other) || one == other.chars().map(escaped).collect::<String>())
+        !own.is_empty() && (own == letters(other) || one == escaped(other))
     };
     let is_fragile = |word: &str| !word.is_ascii() || word.contains(['?', '#']);
     let is_found = |word: &str| {
@@ -279,11 +285,6 @@ fn is_same_name(of_file: &str, listed: &str) -> bool {
                 || is_damaged && ascii.chars().all(|letter| rest.any(|it| it == letter))
         })
     };
-    // Moodle removes slashes, and may put a group first, as in `Group 1-Anna Berg`.
-    let has_numbers = |it: &str| numbers(of_file).ends_with(&numbers(&it.replace('/', "")));
-    if !has_numbers(listed) && !has_numbers(&listed.chars().map(escaped).collect::<String>()) {
-        return false;
-    }
     let mut words = listed
         .split([' ', '-'])
         .filter(|it| it.contains(char::is_alphabetic));
@@ -292,9 +293,35 @@ fn is_same_name(of_file: &str, listed: &str) -> bool {
             && words.all(|it| is_found(it) || !it.contains(|it: char| it.is_ascii_alphabetic()))
 }
 
-fn numbers(name: &str) -> Vec<&str> {
-    let words = names::words(name).into_iter();
-    words.filter(|it| is_number(it)).collect()
+/// Without a locale, `unzip` writes `ë` as `#U00eb`.
+fn escaped(name: &str) -> String {
+    let escape = |it: char| {
+        if it.is_ascii() {
+            it.to_string()
+        } else {
+            format!("#U{:04x}", u32::from(it))
+        }
+    };
+    name.chars().map(escape).collect()
+}
+
+/// Whether a file's name is the `listed` name, apart from the characters that Moodle removes or
+/// replaces.
+fn is_exactly(of_file: &str, listed: &str) -> bool {
+    let is_kept = |it: &char| !r#" _&<>"`|':\/"#.contains(*it);
+    (of_file.nfc().filter(is_kept)).eq(listed.nfc().filter(is_kept))
+}
+
+/// Moodle removes slashes, and may put a group first, as in `Group 1-Anna Berg`.
+fn has_same_numbers(of_file: &str, listed: &str) -> bool {
+    fn numbers(name: &str) -> Vec<&str> {
+        let words = names::words(name).into_iter();
+        words.filter(|it| is_number(it)).collect()
+    }
+    let listed = listed.replace('/', "");
+    [&escaped(&listed), &listed]
+        .iter()
+        .any(|it| numbers(of_file).ends_with(&numbers(it)))
 }
 
 #[cfg(test)]

@@ -327,6 +327,13 @@ pub(super) fn is_draft(header: &[String], row: &Row, grade: usize) -> bool {
     cells.any(|cell| DRAFT.iter().any(|it| cell.starts_with(it)))
 }
 
+/// Whether a column has the name "Group", in one of the languages of `DRAFT`.
+pub(super) fn is_group(name: &str) -> bool {
+    ["Group", "Groep", "Grup"]
+        .iter()
+        .any(|it| name.starts_with(it))
+}
+
 /// Whether `DRAFT` has this header's language. Too many others share the names in `STATUS`.
 pub(super) fn knows_drafts(header: &[String]) -> bool {
     LANGUAGES.iter().any(|it| it.is_language_of(header))

@@ -291,12 +291,43 @@ fn a_groups_folder_does_not_go_to_an_outsider_whose_name_or_group_is_similar() {
         ("Anna Berg 2", "Blue"),
         ("Team Anna Berg", "Blue"),
         ("Participant 1", "Blue"),
+        ("Team α", "Team β"),
+        ("Team 🦀", "Team 🐍"),
+        ("Group 1/2", "Group 12"),
     ] {
-        // Moodle removes colons from the names of files.
-        let folder = group.replace(':', "");
+        // Moodle removes colons and slashes from the names of files.
+        let folder = group.replace([':', '/'], "");
         for list in worksheets("Anna Berg", own, group) {
             assert_eq!(row_of_folder(&list, &folder), None, "{group}, {own}");
         }
+    }
+}
+
+#[test]
+fn a_damaged_name_that_fits_two_groups_goes_to_neither() {
+    for (folder, group, own) in [
+        ("Team ╬▒", "Team α", "Team β"),
+        ("Grupp A\u{30a}", "Grupp Å", "Grupp Ä"),
+        ("Team #U0410", "Team А", "Team Б"),
+    ] {
+        for list in worksheets("Anna Berg", own, group) {
+            assert_eq!(row_of_folder(&list, folder), None, "{folder}");
+            assert_eq!(row_of_folder(&list, own), Some(1), "{own}");
+        }
+    }
+}
+
+#[test]
+fn a_teacher_may_add_a_number_to_a_students_name() {
+    for (folder, student) in [
+        ("Anna Berg", "Anna Berg 4711"),
+        ("Anna Berg", "anna.berg23"),
+        ("Group 2-Anna Berg", "(4711) Anna Berg"),
+        // Participant 13 has this name too.
+        ("Ben Cole", "Ben Cole 2"),
+    ] {
+        let [list, ..] = worksheets(student, "Group 2", "Group 1");
+        assert_eq!(row_of_folder(&list, folder), Some(1), "{student}");
     }
 }
 
