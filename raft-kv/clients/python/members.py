@@ -1,6 +1,8 @@
 """Names all members in one target, so that gRPC connects to another one if its member fails.
 
 Such a target needs IPv4 addresses, not host names. For IPv6, write `ipv6:[::1]:2379,...`.
+With TLS, also set gRPC's option `grpc.ssl_target_name_override` to a name in every member's
+certificate.
 """
 
 import asyncio

@@ -116,7 +116,7 @@ async fn rounds(members: &[&Member], count: f64) {
 }
 
 /// Returns the leader and its term, once these members agree on them.
-async fn leader<'a>(members: [&'a Member; 2]) -> (&'a Member, u64) {
+async fn leader(members: [&Member; 2]) -> (&Member, u64) {
     until("a leader", async || {
         let (one, other) = (status(members[0]).await, status(members[1]).await);
         let ids = [one.header?.member_id, other.header?.member_id];

@@ -18,6 +18,7 @@ const CONTINUATION: u8 = 9;
 const END_HEADERS: u8 = 4;
 
 type Header = (Vec<u8>, Vec<u8>);
+type Request = Vec<Header>;
 
 /// A connection on which a read returns one piece at most.
 struct Pieces(VecDeque<Vec<u8>>);
@@ -74,7 +75,7 @@ fn text(alphabet: &[u8], lengths: Range<usize>, random: &mut StdRng) -> Vec<u8> 
 /// What a client sends on one connection.
 struct Connection {
     bytes: Vec<u8>,
-    requests: Vec<Vec<Header>>,
+    requests: Vec<Request>,
     data: Vec<Vec<u8>>,
 }
 
@@ -163,7 +164,7 @@ impl Connection {
 }
 
 /// Returns the headers of each request, and the payload of each data frame.
-fn decode(mut bytes: &[u8]) -> Option<(Vec<Vec<Header>>, Vec<Vec<u8>>)> {
+fn decode(mut bytes: &[u8]) -> Option<(Vec<Request>, Vec<Vec<u8>>)> {
     let (mut decoder, mut block) = (Decoder::default(), Vec::new());
     let (mut requests, mut data) = (Vec::new(), Vec::new());
     while !bytes.is_empty() {

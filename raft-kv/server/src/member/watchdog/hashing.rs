@@ -197,9 +197,8 @@ impl Rounds {
             };
             let name = membership::find(member, id).await.unwrap_or_default().name;
             tracing::warn!(
-                "member {name:?} (id {id:x}) has reported {fault}. To see whose data is wrong, \
-                 run `etcdctl endpoint hashkv --cluster --rev {}`",
-                own.revision
+                "member {name:?} (id {id:x}) has reported {fault}. The wrong data may be the \
+                 leader's, so compare all members first, as with `etcdctl endpoint hashkv`"
             );
             self.warned.insert(id, Instant::now());
         }
