@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::class_list::{ClassList, Row, Sheet, words};
+use super::class_list::{ClassList, Row, Sheet, is_exactly, words};
 use super::handed_in::Student;
 use super::scores::Score;
 use super::versions;
@@ -78,7 +78,8 @@ pub(super) fn assign(
     };
     sheet.check_quotes()?;
     let mut notes = Vec::new();
-    for (number, (label, mut names)) in groups(&sheet.rows).into_iter().enumerate() {
+    let all = groups(&sheet.rows);
+    for (number, (label, mut names)) in all.iter().cloned().enumerate() {
         // Na and Solo are also names.
         let is_nobody = |it: &str| {
             is_placeholder(it) && row_of(it).is_none() && places(students, it).is_empty()
@@ -97,6 +98,13 @@ pub(super) fn assign(
             .iter()
             .find(|it| is_of_group(it))
             .map(|it| it.id.clone());
+        let is_twin = |other: &&str| words(other) != words(label) && is_exactly(label, other);
+        if let (Some(folder), Some(twin)) = (&of_group, all.iter().map(|it| it.0).find(is_twin)) {
+            return Err(format!(
+                "has \"{label}\" and \"{twin}\", and {folder} may be the work of either. Find out \
+                 whose it is, and rename one group, both in this file and in its folder's name"
+            ));
+        }
         names.extend(of_group);
         let group = names.join(" | ");
         let listed = names.iter().filter_map(|it| row_of(it)).count();

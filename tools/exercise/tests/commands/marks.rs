@@ -158,6 +158,32 @@ fn a_groups_mark_goes_to_its_members_and_not_to_the_participant_with_its_number(
 }
 
 #[test]
+fn groups_whose_folders_have_the_same_name_are_refused_until_one_is_renamed() {
+    let list = "Identifier,Full name,Grade,Maximum grade,Last modified (grade)\n\
+                Participant 12,Anna,@,20,-\n\
+                Participant 13,Ben,,20,-\n";
+    let prepare = |folder: &str, name: &str| {
+        let tiny = Tiny::new();
+        let file = format!("{folder}_40_assignsubmission_file/double.rs");
+        class(&tiny, &[(&file, RIGHT)]);
+        tiny.write("list.csv", &list.replace('@', ""));
+        tiny.write(
+            "groups.csv",
+            &format!("Group,A\n{name},Anna\nGroup 12,Ben\n"),
+        );
+        tiny
+    };
+    let options = "01.1 --class-list list.csv --groups groups.csv";
+    // Moodle removes the slash.
+    let (code, said) = prepare("Group 12", "Group 1/2").run(&format!("grade class {options}"));
+    assert_eq!(code, 1, "{said}");
+    assert!(said.contains("\"Group 1/2\""), "{said}");
+    let tiny = prepare("Group 1-2", "Group 1-2");
+    graded(&tiny, options);
+    assert_eq!(tiny.read("class/upload.csv"), list.replace('@', "20"));
+}
+
+#[test]
 fn a_worksheet_whose_drafts_cannot_be_recognized_is_reported_once() {
     let tiny = Tiny::new();
     let folders = ["Anna_1", "Ben_2"].map(|it| format!("{it}_assignsubmission_file/double.rs"));

@@ -152,7 +152,13 @@ impl ClassList {
         let is_similar = |cell: &str| is_same_name(name, cell) && has_same_numbers(name, cell);
         row.cells.iter().enumerate().any(|(column, cell)| {
             if !self.may_name_groups(column) {
-                return is_same_name(name, cell);
+                // A teacher may add a number to a student's name, or put groups under any title.
+                let is_numbered = name.contains(|it: char| it.is_ascii_digit());
+                return if is_numbered && letters(name) == letters(cell) {
+                    is_similar(cell)
+                } else {
+                    is_same_name(name, cell)
+                };
             }
             let fits_as_well = |other: &str| {
                 is_exactly(name, other) || !is_exactly(name, cell) && is_similar(other)
@@ -265,12 +271,6 @@ pub(super) fn words(name: &str) -> BTreeSet<String> {
 /// Whether a file's name has the `listed` name. Letters outside ASCII do not always survive an
 /// archive or a spreadsheet, so they may differ, as long as at least one word is recognized.
 fn is_same_name(of_file: &str, listed: &str) -> bool {
-    let letters = |text: &str| -> String {
-        text.to_lowercase()
-            .nfc()
-            .filter(|it| it.is_alphabetic())
-            .collect()
-    };
     let is_equal = |one: &str, other: &str| {
         let own = letters(one);
         !own.is_empty() && (own == letters(other) || one == escaped(other))
@@ -293,6 +293,13 @@ fn is_same_name(of_file: &str, listed: &str) -> bool {
             && words.all(|it| is_found(it) || !it.contains(|it: char| it.is_ascii_alphabetic()))
 }
 
+fn letters(text: &str) -> String {
+    text.to_lowercase()
+        .nfc()
+        .filter(|it| it.is_alphabetic())
+        .collect()
+}
+
 /// Without a locale, `unzip` writes `ë` as `#U00eb`.
 fn escaped(name: &str) -> String {
     let escape = |it: char| {
@@ -307,7 +314,7 @@ fn escaped(name: &str) -> String {
 
 /// Whether a file's name is the `listed` name, apart from the characters that Moodle removes or
 /// replaces.
-fn is_exactly(of_file: &str, listed: &str) -> bool {
+pub(super) fn is_exactly(of_file: &str, listed: &str) -> bool {
     let is_kept = |it: &char| !r#" _&<>"`|':\/"#.contains(*it);
     (of_file.nfc().filter(is_kept)).eq(listed.nfc().filter(is_kept))
 }

@@ -304,6 +304,15 @@ fn a_groups_folder_does_not_go_to_an_outsider_whose_name_or_group_is_similar() {
 }
 
 #[test]
+fn numbers_count_in_a_second_column_of_groups_with_any_title() {
+    let file = "Identifier,Lab,Full name,Grade,Maximum grade,Last modified (grade)\n\
+                Participant 12,Lab 2,Anna Berg,,20.00,-\n";
+    let list = parse(file, None).unwrap();
+    assert_eq!(row_of_folder(&list, "Lab 1"), None);
+    assert_eq!(row_of_folder(&list, "Anna Berg"), Some(1));
+}
+
+#[test]
 fn a_damaged_name_that_fits_two_groups_goes_to_neither() {
     for (folder, group, own) in [
         ("Team ╬▒", "Team α", "Team β"),
