@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::class_list::{ClassList, Row, Sheet, is_exactly, words};
+use super::class_list::{ClassList, REMOVED, Row, Sheet, words};
 use super::handed_in::Student;
 use super::scores::Score;
 use super::versions;
@@ -98,11 +98,12 @@ pub(super) fn assign(
             .iter()
             .find(|it| is_of_group(it))
             .map(|it| it.id.clone());
-        let is_twin = |other: &&str| words(other) != words(label) && is_exactly(label, other);
+        let is_twin = |other: &&str| *other != label && other.replace(REMOVED, "") == label;
         if let (Some(folder), Some(twin)) = (&of_group, all.iter().map(|it| it.0).find(is_twin)) {
             return Err(format!(
-                "has \"{label}\" and \"{twin}\", and {folder} may be the work of either. Find out \
-                 whose it is, and rename one group, both in this file and in its folder's name"
+                "has \"{label}\" and \"{twin}\", and {folder} may be the work of either. Give \
+                 \"{twin}\" a name without punctuation in this file. Then look at that folder, and \
+                 if it is that group's, put the same name into the folder's name"
             ));
         }
         names.extend(of_group);

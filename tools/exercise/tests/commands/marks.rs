@@ -178,7 +178,7 @@ fn groups_whose_folders_have_the_same_name_are_refused_until_one_is_renamed() {
     let (code, said) = prepare("Group 12", "Group 1/2").run(&format!("grade class {options}"));
     assert_eq!(code, 1, "{said}");
     assert!(said.contains("\"Group 1/2\""), "{said}");
-    let tiny = prepare("Group 1-2", "Group 1-2");
+    let tiny = prepare("Group 1 2", "Group 1 2");
     graded(&tiny, options);
     assert_eq!(tiny.read("class/upload.csv"), list.replace('@', "20"));
 }

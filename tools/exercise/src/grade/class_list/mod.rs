@@ -19,6 +19,9 @@ pub(super) use upload::Mark;
 use super::names::{self, Platform, Sender, is_number};
 use crate::failure::Failure;
 
+/// The characters that Moodle removes from a name to make a file's name.
+pub(super) const REMOVED: [char; 10] = ['&', '<', '>', '"', '`', '|', '\'', ':', '\\', '/'];
+
 /// The maximum size of a table, in bytes.
 const MAX_BYTES: u64 = 16 << 20;
 /// The names of the copy with marks. Blackboard tells tabs from commas by the extension.
@@ -314,8 +317,8 @@ fn escaped(name: &str) -> String {
 
 /// Whether a file's name is the `listed` name, apart from the characters that Moodle removes or
 /// replaces.
-pub(super) fn is_exactly(of_file: &str, listed: &str) -> bool {
-    let is_kept = |it: &char| !r#" _&<>"`|':\/"#.contains(*it);
+fn is_exactly(of_file: &str, listed: &str) -> bool {
+    let is_kept = |it: &char| ![' ', '_'].contains(it) && !REMOVED.contains(it);
     (of_file.nfc().filter(is_kept)).eq(listed.nfc().filter(is_kept))
 }
 
