@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::class_list::{ClassList, REMOVED, Row, Sheet, words};
+use super::class_list::{ClassList, REMOVED, Row, Sheet, has_same_numbers, words};
 use super::handed_in::Student;
 use super::scores::Score;
 use super::versions;
@@ -93,7 +93,9 @@ pub(super) fn assign(
         }
         names.retain(|it| !is_nobody(it));
         // Moodle and Blackboard name a group's submission after the group.
-        let is_of_group = |it: &Student<'_>| it.row.is_none() && words(&it.name) == words(label);
+        let is_of_group = |it: &Student<'_>| {
+            it.row.is_none() && words(&it.name) == words(label) && has_same_numbers(&it.name, label)
+        };
         let of_group = students
             .iter()
             .find(|it| is_of_group(it))

@@ -158,6 +158,20 @@ fn a_groups_mark_goes_to_its_members_and_not_to_the_participant_with_its_number(
 }
 
 #[test]
+fn a_groups_folder_does_not_go_to_a_group_with_its_numbers_in_another_order() {
+    let tiny = Tiny::new();
+    let folders = ["Lab 1 Group 2_40", "Lab 2 Group 1_41"];
+    let [one, other] = folders.map(|it| format!("{it}_assignsubmission_file/double.rs"));
+    class(&tiny, &[(&one, RIGHT), (&other, &answer("0"))]);
+    let list = "Identifier,Full name,Grade,Maximum grade,Last modified (grade)\n\
+                Participant 12,Anna,@,20,-\n";
+    tiny.write("list.csv", &list.replace('@', ""));
+    tiny.write("groups.csv", "Group,A\nLab 2 Group 1,Anna\n");
+    tiny.run("grade class 01.1 --class-list list.csv --groups groups.csv");
+    assert_eq!(tiny.read("class/upload.csv"), list.replace('@', "10"));
+}
+
+#[test]
 fn groups_whose_folders_have_the_same_name_are_refused_until_one_is_renamed() {
     let list = "Identifier,Full name,Grade,Maximum grade,Last modified (grade)\n\
                 Participant 12,Anna,@,20,-\n\

@@ -143,7 +143,7 @@ impl ClassList {
         }
     }
 
-    /// Moodle puts the student's name into one of the first two columns. Any other may have a group's.
+    /// Moodle puts a student's name into one of the first two columns. Others may have a group's.
     fn may_name_groups(&self, column: usize) -> bool {
         let title = self.header().get(column);
         column >= 2 || title.is_some_and(|it| moodle::is_group(it))
@@ -322,8 +322,9 @@ fn is_exactly(of_file: &str, listed: &str) -> bool {
     (of_file.nfc().filter(is_kept)).eq(listed.nfc().filter(is_kept))
 }
 
-/// Moodle removes slashes, and may put a group first, as in `Group 1-Anna Berg`.
-fn has_same_numbers(of_file: &str, listed: &str) -> bool {
+/// Whether a file's name has the numbers of the `listed` name, in the same order. Moodle removes
+/// slashes, and may put a group first, as in `Group 1-Anna Berg`.
+pub(super) fn has_same_numbers(of_file: &str, listed: &str) -> bool {
     fn numbers(name: &str) -> Vec<&str> {
         let words = names::words(name).into_iter();
         words.filter(|it| is_number(it)).collect()
