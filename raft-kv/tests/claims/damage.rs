@@ -347,8 +347,9 @@ async fn restarts_cause_no_warning_about_hashes_and_a_member_that_differs_only_o
     assert!(warnings(&a) <= 1 && warnings(&b) <= 1);
 }
 
-/// Lets `a` keep entries that `b` and `c` lack, with a term that those two then use again.
-async fn use_a_term_twice(sandbox: &Sandbox, members: &mut [Member; 3]) {
+/// Lets `a` keep entries that `b` and `c` lack, with a term that those two then use again. Returns
+/// the name of a member whose reports `a` will skip.
+async fn use_a_term_twice(sandbox: &Sandbox, members: &mut [Member; 3]) -> &'static str {
     let replace = |from: &str, to: &str| {
         let _ = fs::remove_dir_all(sandbox.path(to));
         let mut copy = Command::new("cp");
@@ -361,20 +362,30 @@ async fn use_a_term_twice(sandbox: &Sandbox, members: &mut [Member; 3]) {
     }
     // After a split vote, the two terms differ.
     for _ in 0..20 {
-        let mut terms = Vec::new();
-        for (at, writes) in [(0, 20), (1, 60)] {
+        let (mut terms, mut skipped) = (Vec::new(), "");
+        for (at, writes) in [(0, 80), (1, 200)] {
             for name in [names[at], "c"] {
                 replace(name, &format!("{name}.etcd"));
             }
             members[at].spawn();
             members[2].start().await;
             for count in 0..writes {
+                // A session's id is the index at which it was opened. The first ones can be the same
+                // in both logs, but where a restart opens this one, `a` has only writes.
+                if (at, count) == (1, 15) {
+                    let (leader, _) = leader([&members[1], &members[2]]).await;
+                    let follower = if leader.peer == members[1].peer { 2 } else { 1 };
+                    members[follower].kill();
+                    members[follower].start().await;
+                    rounds(&[&members[follower]], 1.0).await;
+                    skipped = names[follower];
+                }
                 members[2].put(&format!("{}/{count}", names[at]), "").await;
             }
             until("all writes", async || members[at].all_at(0).await.ok()).await;
             terms.push(leader([&members[at], &members[2]]).await.1);
             if terms.len() == 2 && terms[0] == terms[1] {
-                return;
+                return skipped;
             }
             members.iter_mut().for_each(Member::kill);
         }
@@ -387,7 +398,7 @@ async fn use_a_term_twice(sandbox: &Sandbox, members: &mut [Member; 3]) {
 async fn the_leader_warns_about_a_member_whose_log_has_diverged() {
     let sandbox = Sandbox::new();
     let mut members = cluster(&sandbox, "--corrupt-check-time 1s").await;
-    use_a_term_twice(&sandbox, &mut members).await;
+    let skipped = use_a_term_twice(&sandbox, &mut members).await;
     let [mut a, b, c] = members;
     a.start().await;
     let has_lost_write = async |member: &Member| {
@@ -405,16 +416,14 @@ async fn the_leader_warns_about_a_member_whose_log_has_diverged() {
     );
     b.put("after", "the warning").await;
 
-    // As the leader, `a` applies no hash but its own.
+    // As the leader, `a` waits in vain for a report that it skips.
     let mut client = MaintenanceClient::new(leader.channel());
     client
         .move_leader(MoveLeaderRequest { target_id })
         .await
         .unwrap();
-    for name in [r#"member "b""#, r#"member "c""#] {
-        let warning = long_wait(&a, name).await;
-        assert!(warning.contains("no hash"), "{warning}");
-    }
+    let warning = long_wait(&a, &format!("member {skipped:?}")).await;
+    assert!(warning.contains("no hash"), "{warning}");
 }
 
 /// Waits for a log line, and allows for the minute that the leader gives a slow member.
