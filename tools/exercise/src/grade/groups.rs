@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::class_list::{ClassList, REMOVED, Row, Sheet, has_same_numbers, words};
+use super::class_list::{ClassList, REMOVED, Row, Sheet, has_same_numbers, is_exactly, words};
 use super::handed_in::Student;
 use super::scores::Score;
 use super::versions;
@@ -92,13 +92,9 @@ pub(super) fn assign(
             continue;
         }
         names.retain(|it| !is_nobody(it));
-        // Moodle and Blackboard name a group's submission after the group.
-        let is_of_group = |it: &Student<'_>| {
-            it.row.is_none() && words(&it.name) == words(label) && has_same_numbers(&it.name, label)
-        };
         let of_group = students
             .iter()
-            .find(|it| is_of_group(it))
+            .find(|it| it.row.is_none() && is_named_after(it, label))
             .map(|it| it.id.clone());
         let is_twin = |other: &&str| *other != label && other.replace(REMOVED, "") == label;
         if let (Some(folder), Some(twin)) = (&of_group, all.iter().map(|it| it.0).find(is_twin)) {
@@ -145,9 +141,36 @@ pub(super) fn assign(
             }
         }
     }
+    for (number, (label, _)) in all.iter().enumerate() {
+        refuse_outsider(label, number, students)?;
+    }
     notes.dedup();
     students.sort_by_key(|it| it.group);
     Ok(notes)
+}
+
+/// Moodle and Blackboard name a group's submission after the group.
+fn is_named_after(student: &Student<'_>, label: &str) -> bool {
+    words(&student.name) == words(label) && has_same_numbers(&student.name, label)
+}
+
+/// Refuses a submission that has the name of a group, but has found the row of somebody else.
+fn refuse_outsider(label: &str, group: usize, students: &[Student<'_>]) -> Result<(), String> {
+    if label.is_empty() || is_placeholder(label) {
+        return Ok(());
+    }
+    let outsider = students.iter().find(|it| {
+        let is_outside = it.row.is_some() && it.group != Some(group) && !it.entries.is_empty();
+        is_outside && (is_named_after(it, label) || is_exactly(&it.name, label))
+    });
+    outsider.map_or(Ok(()), |Student { id, .. }| {
+        Err(format!(
+            "has the group \"{label}\", and {id} may be its work, or that of a student outside it. \
+             If that student is a member, add them. Otherwise, give the group a new name in this \
+             file, unlike any student's. Then look at that folder, and if it is the group's, use \
+             the new name in the folder's name too"
+        ))
+    })
 }
 
 /// Each group's name, which may be empty, and its members. Rows with the same name are one group.

@@ -198,6 +198,42 @@ fn groups_whose_folders_have_the_same_name_are_refused_until_one_is_renamed() {
 }
 
 #[test]
+fn a_group_that_is_named_after_an_outsider_with_its_number_is_refused_until_it_is_renamed() {
+    let list = "Identifier,Full name,Grade,Maximum grade,Last modified (grade)\n\
+                Participant 12,Clara Dorn,#,20,-\n\
+                Participant 13,Ben,@,20,-\n";
+    let marks = |clara, ben| list.replace('#', clara).replace('@', ben);
+    let grade = |folder: &str, group: &str| {
+        let tiny = Tiny::new();
+        let file = format!("{folder}_12_assignsubmission_file/double.rs");
+        class(&tiny, &[(&file, RIGHT)]);
+        tiny.write("list.csv", &marks("", ""));
+        tiny.write("groups.csv", &format!("Group,A,B\n{group}\n"));
+        match tiny.run("grade class 01.1 --class-list list.csv --groups groups.csv") {
+            (0, _) => Ok(tiny.read("class/upload.csv")),
+            (_, said) => Err(said),
+        }
+    };
+    for name in ["Clara Dorn fans", "Fans: Clara Dorn", "Clara Dorn"] {
+        let said = grade(&name.replace(':', ""), &format!("{name},Ben")).unwrap_err();
+        assert_says(&said, &[name, "a student outside it"]);
+    }
+    // The three ways to follow the advice.
+    for (folder, group, clara, ben) in [
+        (
+            "Clara Dorn fans",
+            "Clara Dorn fans,Ben,Clara Dorn",
+            "20",
+            "20",
+        ),
+        ("Fans", "Fans,Ben", "", "20"),
+        ("Clara Dorn", "Fans,Ben", "20", ""),
+    ] {
+        assert_eq!(grade(folder, group), Ok(marks(clara, ben)), "{folder}");
+    }
+}
+
+#[test]
 fn a_worksheet_whose_drafts_cannot_be_recognized_is_reported_once() {
     let tiny = Tiny::new();
     let folders = ["Anna_1", "Ben_2"].map(|it| format!("{it}_assignsubmission_file/double.rs"));

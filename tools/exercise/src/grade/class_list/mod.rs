@@ -143,10 +143,11 @@ impl ClassList {
         }
     }
 
-    /// Moodle puts a student's name into one of the first two columns. Others may have a group's.
+    /// Moodle puts a student's name into one of the first two columns. Others may have a group's,
+    /// unless their title says that a teacher has moved the names there.
     fn may_name_groups(&self, column: usize) -> bool {
-        let title = self.header().get(column);
-        column >= 2 || title.is_some_and(|it| moodle::is_group(it))
+        let title = self.sheet.rows[self.layout.header].cell(column);
+        moodle::is_group(title) || column >= 2 && !moodle::is_full_name(title)
     }
 
     /// A cell that may name a group counts only if it has the same numbers, and if no other row's
@@ -317,7 +318,7 @@ fn escaped(name: &str) -> String {
 
 /// Whether a file's name is the `listed` name, apart from the characters that Moodle removes or
 /// replaces.
-fn is_exactly(of_file: &str, listed: &str) -> bool {
+pub(super) fn is_exactly(of_file: &str, listed: &str) -> bool {
     let is_kept = |it: &char| ![' ', '_'].contains(it) && !REMOVED.contains(it);
     (of_file.nfc().filter(is_kept)).eq(listed.nfc().filter(is_kept))
 }

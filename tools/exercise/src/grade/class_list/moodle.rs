@@ -14,6 +14,7 @@ use crate::grade::names::Platform;
 /// The names of the columns in one language.
 struct Names {
     id: &'static str,
+    student: &'static str,
     status: &'static str,
     grade: &'static str,
     maximum: &'static str,
@@ -24,6 +25,7 @@ struct Names {
 const LANGUAGES: [Names; 4] = [
     Names {
         id: "Identifier",
+        student: "Full name",
         status: "Status",
         grade: "Grade",
         maximum: "Maximum grade",
@@ -32,6 +34,7 @@ const LANGUAGES: [Names; 4] = [
     },
     Names {
         id: "Identifiant",
+        student: "Nom complet",
         status: "Statut",
         grade: "Note",
         maximum: "Note maximale",
@@ -40,6 +43,7 @@ const LANGUAGES: [Names; 4] = [
     },
     Names {
         id: "ID",
+        student: "Vollständiger Name",
         status: "Status",
         grade: "Bewertung",
         maximum: "Bestwertung",
@@ -48,6 +52,7 @@ const LANGUAGES: [Names; 4] = [
     },
     Names {
         id: "Identificador",
+        student: "Nombre completo",
         status: "Estado",
         grade: "Calificación",
         maximum: "Calificación máxima",
@@ -332,6 +337,10 @@ pub(super) fn is_group(name: &str) -> bool {
     ["Group", "Groep", "Grup"]
         .iter()
         .any(|it| name.starts_with(it))
+}
+
+pub(super) fn is_full_name(name: &str) -> bool {
+    (LANGUAGES.iter()).any(|it| it.student.eq_ignore_ascii_case(name))
 }
 
 /// Whether `DRAFT` has this header's language. Too many others share the names in `STATUS`.

@@ -335,8 +335,9 @@ fn a_teacher_may_add_a_number_to_a_students_name() {
         // Participant 13 has this name too.
         ("Ben Cole", "Ben Cole 2"),
     ] {
-        let [list, ..] = worksheets(student, "Group 2", "Group 1");
-        assert_eq!(row_of_folder(&list, folder), Some(1), "{student}");
+        for list in worksheets(student, "Group 2", "Group 1") {
+            assert_eq!(row_of_folder(&list, folder), Some(1), "{student}");
+        }
     }
 }
 
