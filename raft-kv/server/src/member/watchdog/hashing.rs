@@ -185,7 +185,7 @@ impl Rounds {
     async fn warn(&mut self, member: &Member, status: &raft_node::Status, is_over: bool) {
         self.warned.retain(|_, when| when.elapsed() < QUIET);
         let records = member.records();
-        let Some(own) = digest_of(&records, status.id).filter(|_| member.is_leader()) else {
+        let Some(Some(own)) = member.is_leader().then(|| digest_of(&records, status.id)) else {
             return;
         };
         for &id in &status.reachable {
@@ -198,7 +198,7 @@ impl Rounds {
             let name = membership::find(member, id).await.unwrap_or_default().name;
             tracing::warn!(
                 "member {name:?} (id {id:x}) has reported {fault}. The wrong data may be the \
-                 leader's, so compare all members first, as with `etcdctl endpoint hashkv`"
+                 leader's, so first compare all members. Begin with `etcdctl endpoint hashkv`"
             );
             self.warned.insert(id, Instant::now());
         }
