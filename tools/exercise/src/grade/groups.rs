@@ -37,6 +37,10 @@ const PLACEHOLDERS: [&str; 22] = [
 ];
 const FILLERS: [&str; 6] = ["assigned", "group", "groups", "partner", "team", "yet"];
 
+/// What to do after a group has got a new name in the file.
+const RENAME: &str = "Then find that group's submission, if it has one, and replace the old name \
+                      with the new one in the names of its folder or files";
+
 fn is_placeholder(cell: &str) -> bool {
     let cell = cell.to_lowercase();
     let mut words = super::names::words(&cell);
@@ -100,9 +104,23 @@ pub(super) fn assign(
         if let (Some(folder), Some(twin)) = (&of_group, all.iter().map(|it| it.0).find(is_twin)) {
             return Err(format!(
                 "has \"{label}\" and \"{twin}\", and {folder} may be the work of either. Give \
-                 \"{twin}\" a name without punctuation in this file. Then look at that folder, and \
-                 if it is that group's, put the same name into the folder's name"
+                 \"{twin}\" a new name in this file, without punctuation and unlike any other. \
+                 {RENAME}"
             ));
+        }
+        // A student who is taken for such a submission would get no mark.
+        for name in &names {
+            if let [place] = places(students, name)[..]
+                && students[place].row.is_none()
+                && list.is_some_and(|it| it.has_student(name))
+            {
+                return Err(format!(
+                    "has the member \"{name}\", which fits a student, but also the submission {}, \
+                     which has no row in the class list. Name each such member by a login, a mail \
+                     address or an id from that list",
+                    students[place].id
+                ));
+            }
         }
         names.extend(of_group);
         let group = names.join(" | ");
@@ -165,10 +183,9 @@ fn refuse_outsider(label: &str, group: usize, students: &[Student<'_>]) -> Resul
     });
     outsider.map_or(Ok(()), |Student { id, .. }| {
         Err(format!(
-            "has the group \"{label}\", and {id} may be its work, or that of a student outside it. \
-             If that student is a member, add them. Otherwise, give the group a new name in this \
-             file, unlike any student's. Then look at that folder, and if it is the group's, use \
-             the new name in the folder's name too"
+            "has the group \"{label}\", and {id} may be its work, or that of a student outside it \
+             who has that name or number. If that student is a member, add them. Otherwise, give \
+             the group a new name in this file, unlike any student's or group's. {RENAME}"
         ))
     })
 }

@@ -234,6 +234,32 @@ fn a_group_that_is_named_after_an_outsider_with_its_number_is_refused_until_it_i
 }
 
 #[test]
+fn a_member_who_has_the_name_of_the_groups_folder_must_be_named_in_another_way() {
+    for (folder, title) in [
+        ("Anna Berg_71_assignsubmission_file", "Group"),
+        ("Anna Berg_71_assignsubmission_file", "Team"),
+        ("Anna Berg", "Group"),
+    ] {
+        let tiny = Tiny::new();
+        class(&tiny, &[(&format!("{folder}/double.rs"), RIGHT)]);
+        let list = format!(
+            "Identifier,Full name,{title},Grade,Maximum grade,Last modified (grade)\n\
+             Participant 1,Anna Berg,Anna Berg,@,20,-\n\
+             Participant 2,Ben,Anna Berg,@,20,-\n"
+        );
+        tiny.write("list.csv", &list.replace('@', ""));
+        let options = "01.1 --class-list list.csv --groups groups.csv";
+        tiny.write("groups.csv", "Group,A,B\nAnna Berg,Anna Berg,Ben\n");
+        let (code, said) = tiny.run(&format!("grade class {options}"));
+        assert_eq!(code, 1, "{said}");
+        assert_says(&said, &["the member \"Anna Berg\"", "an id from that list"]);
+        tiny.write("groups.csv", "Group,A,B\nAnna Berg,Participant 1,Ben\n");
+        graded(&tiny, options);
+        assert_eq!(tiny.read("class/upload.csv"), list.replace('@', "20"));
+    }
+}
+
+#[test]
 fn a_worksheet_whose_drafts_cannot_be_recognized_is_reported_once() {
     let tiny = Tiny::new();
     let folders = ["Anna_1", "Ben_2"].map(|it| format!("{it}_assignsubmission_file/double.rs"));

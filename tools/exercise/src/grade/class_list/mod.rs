@@ -195,6 +195,16 @@ impl ClassList {
         })
     }
 
+    /// Whether this is the name of at least one student, whatever the groups are called.
+    pub(super) fn has_student(&self, name: &str) -> bool {
+        let name = words(name);
+        self.students().any(|(_, row, _)| {
+            let own = (0..row.cells.len()).filter(|it| !self.may_name_groups(*it));
+            let own: Vec<_> = own.map(|it| row.cell(it)).collect();
+            words(&own.join(" ")) == name || own.iter().any(|it| words(it) == name)
+        })
+    }
+
     /// Whether a spreadsheet has taken this row's `id` for a number.
     pub(super) fn has_altered(&self, row: usize, id: &str) -> bool {
         has_lost_zeros(self.sheet.rows[row].cell(self.layout.id), id)
