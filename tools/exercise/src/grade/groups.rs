@@ -38,8 +38,8 @@ const PLACEHOLDERS: [&str; 22] = [
 const FILLERS: [&str; 6] = ["assigned", "group", "groups", "partner", "team", "yet"];
 
 /// What to do after a group has got a new name in the file.
-const RENAME: &str = "Then find that group's submission, if it has one, and replace the old name \
-                      with the new one in the names of its folder or files";
+const RENAME: &str = "Then find out from the contents which submission is that group's. If there is \
+                      one, replace the old name with the new one in its folder's or files' names";
 
 fn is_placeholder(cell: &str) -> bool {
     let cell = cell.to_lowercase();
@@ -117,7 +117,8 @@ pub(super) fn assign(
                 return Err(format!(
                     "has the member \"{name}\", which fits a student, but also the submission {}, \
                      which has no row in the class list. Name each such member by a login, a mail \
-                     address or an id from that list",
+                     address or an id from that list. A group's own name belongs in a column with \
+                     the header \"Group\"",
                     students[place].id
                 ));
             }
