@@ -38,8 +38,8 @@ const PLACEHOLDERS: [&str; 22] = [
 const FILLERS: [&str; 6] = ["assigned", "group", "groups", "partner", "team", "yet"];
 
 /// What to do after a group has got a new name in the file.
-const RENAME: &str = "Then find out from the contents which submission is that group's. If there is \
-                      one, replace the old name with the new one in its folder's or files' names";
+const RENAME: &str = "Then find out from the contents which submission is that group's. If there \
+                      is one, replace the old name with the new in its folder's or files' names";
 
 fn is_placeholder(cell: &str) -> bool {
     let cell = cell.to_lowercase();
