@@ -117,8 +117,8 @@ pub(super) fn assign(
                 return Err(format!(
                     "has the member \"{name}\", which fits a student, but also the submission {}, \
                      which has no row in the class list. Name each such member by a login, a mail \
-                     address or an id from that list. A group's own name belongs in a column with \
-                     the header \"Group\"",
+                     address or an id from that list. If it is also the group's name, keep it in a \
+                     column with the header \"Group\", and list the student as a member too",
                     students[place].id
                 ));
             }
