@@ -108,7 +108,7 @@ pub(super) fn assign(
                  {RENAME}"
             ));
         }
-        // A student who is taken for such a submission would get no mark.
+        // A member whose name is taken for a submission without a row would get no mark.
         for name in &names {
             if let [place] = places(students, name)[..]
                 && students[place].row.is_none()
