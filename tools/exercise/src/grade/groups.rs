@@ -102,11 +102,7 @@ pub(super) fn assign(
             .map(|it| it.id.clone());
         let is_twin = |other: &&str| *other != label && other.replace(REMOVED, "") == label;
         if let (Some(folder), Some(twin)) = (&of_group, all.iter().map(|it| it.0).find(is_twin)) {
-            return Err(format!(
-                "has \"{label}\" and \"{twin}\", and {folder} may be the work of either. Give \
-                 \"{twin}\" a new name in this file, without punctuation and unlike any other. \
-                 {RENAME}"
-            ));
+            return Err(twins(label, twin, folder));
         }
         // A member whose name is taken for a submission without a row would get no mark.
         for name in &names {
@@ -114,13 +110,7 @@ pub(super) fn assign(
                 && students[place].row.is_none()
                 && list.is_some_and(|it| it.has_student(name))
             {
-                return Err(format!(
-                    "has the member \"{name}\", which fits a student, but also the submission {}, \
-                     which has no row in the class list. Name each such member by a login, a mail \
-                     address or an id from that list. If it is also the group's name, keep it in a \
-                     column with the header \"Group\", and list the student as a member too",
-                    students[place].id
-                ));
+                return Err(namesake(name, &students[place].id));
             }
         }
         names.extend(of_group);
@@ -166,6 +156,24 @@ pub(super) fn assign(
     notes.dedup();
     students.sort_by_key(|it| it.group);
     Ok(notes)
+}
+
+/// The error for two groups whose submissions have the same name.
+fn twins(label: &str, twin: &str, folder: &str) -> String {
+    format!(
+        "has \"{label}\" and \"{twin}\", and {folder} may be the work of either. Give \"{twin}\" a \
+         new name in this file, without punctuation and unlike any other. {RENAME}"
+    )
+}
+
+/// The error for a member who has the name of a submission without a row.
+fn namesake(name: &str, folder: &str) -> String {
+    format!(
+        "has the member \"{name}\", which fits a student, but also the submission {folder}, which \
+         has no row in the class list. Name each such member by a login, a mail address or an id \
+         from that list. If it is also the group's name, keep it in a column with the header \
+         \"Group\", and list the student as a member too"
+    )
 }
 
 /// Moodle and Blackboard name a group's submission after the group.
