@@ -40,6 +40,8 @@ tests:
         values: 0+0x60 1+0x60
       - series: etcd_debugging_server_alarms{job="raft-kv", alarm_type="CORRUPT"}
         values: 0+0x60 1+0x60
+      - series: raft_kv_forked_peers{job="raft-kv"}
+        values: 0+0x60 1+0x60
       - series: raft_kv_background_failures_total{job="raft-kv", work="snapshot_send"}
         values: 0+0x30 1+0x29 2+1x60
       - series: raft_kv_backup_failures_total{job="raft-kv"}
@@ -57,7 +59,7 @@ tests:
         exp_samples: []
       - expr: count(ALERTS{alertstate="firing"})
         eval_time: 2h
-        exp_samples: [{ value: 17 }]
+        exp_samples: [{ value: 18 }]
 
   - name: a large store needs more free space, with or without a quota
     interval: 1m

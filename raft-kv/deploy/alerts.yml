@@ -99,6 +99,12 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} reports the CORRUPT alarm. Read its log."
 
+      - alert: RaftKvForkedLog
+        expr: raft_kv_forked_peers{job="raft-kv"} > 0
+        labels: { severity: critical }
+        annotations:
+          summary: The log of {{ $labels.instance }} contradicts another member's. Its status says what to do.
+
       - alert: RaftKvBackgroundWorkFailing
         expr: increase(raft_kv_background_failures_total{job="raft-kv"}[10m]) > 2
         for: 5m

@@ -59,6 +59,7 @@ pub(crate) struct SharedState {
     /// The highest id ever assigned to a member.
     pub(crate) highest_id: NodeId,
     pub(crate) leader: Option<NodeId>,
+    pub(crate) fork: Option<Fork>,
     /// Why the node has stopped, if it has.
     pub(crate) stopped: Option<String>,
     /// The cause of that stop.
@@ -139,6 +140,22 @@ pub struct Status {
     pub voters: Vec<NodeId>,
     /// The members to which this node is connected, including itself.
     pub reachable: BTreeSet<NodeId>,
+}
+
+/// Members whose logs contradict this node's, as [`Node::fork`](crate::Node::fork) reports them. Its
+/// text says what to do.
+///
+/// This happens only after a voter has forgotten its log, for example because it has started from an
+/// old copy of its directory. The two sides exchange no Raft messages, so only a side with a majority
+/// accepts commands and linearizable reads.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Fork {
+    /// Those members, with their addresses.
+    pub peers: BTreeMap<NodeId, String>,
+    /// Whether they are a majority of the voters. This node then stays cut off from all members, and
+    /// does not start again with this directory.
+    pub is_outvoted: bool,
 }
 
 /// What a leader knows about the members.

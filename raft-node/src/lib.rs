@@ -16,7 +16,7 @@
 // | `import` | creates a node from the data of another program |
 // | `offline` | reads the state of a stopped node |
 // | `once` | safe retries for clients outside the process |
-// | `node` | the threads and tasks of a running node; decides when the members compare their states |
+// | `node` | the threads and tasks of a running node; decides when the members compare their states, and whom to cut off |
 // | `membership` | decides who founds, joins, votes in and leaves a cluster |
 // | `control` | what a node's tasks ask of its driver, and what the driver publishes |
 // | `start_error` | why a node fails to start |
@@ -24,7 +24,7 @@
 // | `transport` | connections and the protocol between nodes; decides when all members support a new version |
 // | `work` | does the core's work on the stores and the state machine; decides when to take a snapshot |
 // | `counters` | counts what a node does |
-// | `core` | drives the engine without clocks, disks or networks; decides on retries, reads, failover, how much log to keep, and which commands a member cannot read |
+// | `core` | drives the engine without clocks, disks or networks; decides on retries, reads, failover, how much log to keep, whether two logs contradict each other, and which commands a member cannot read |
 // | `replica` | the replicated state: your state machine, client sessions and members |
 // | `store` | the traits for durable storage, and their files |
 // | `wal` | the write-ahead log; decides whether its end is torn or damaged |
@@ -87,7 +87,7 @@ mod work;
 
 pub use codec::{MAX_LARGE_VALUE as MAX_LARGE_COMMAND, MAX_VALUE as MAX_COMMAND};
 pub use context::Context;
-pub use control::{Replication, Status};
+pub use control::{Fork, Replication, Status};
 pub use core::Leadership;
 pub use counters::{Counter, Counters};
 pub use error::{Error, Reason};

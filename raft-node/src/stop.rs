@@ -32,8 +32,8 @@ pub enum StopKind {
     Other,
     /// The state differs from that of the other members: see [`divergence`](crate::divergence).
     Diverged,
-    /// The log lacks entries that this node has acknowledged. Do not start it with this directory
-    /// again, because the next start may not notice the loss. Replace it with a new node.
+    /// The log lacks entries that this node has acknowledged. It does not start again with this
+    /// directory. Replace it with a new node.
     LostEntries,
 }
 

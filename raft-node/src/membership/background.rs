@@ -154,6 +154,8 @@ pub(crate) async fn notice_removal<T: Transport>(
         let mut addresses = membership.addresses().await;
         addresses.sort_by_key(|(id, _)| leader != Some(*id));
         let is_alone = !addresses.is_empty() && membership.reachable().await.len() == 1;
+        // A fork has a message of its own, and the addresses are not its cause.
+        let is_alone = is_alone && shared.borrow().fork.is_none();
         if is_alone && !std::mem::replace(&mut has_warned, true) {
             let tried: Vec<&str> = addresses.iter().map(|(_, address)| &**address).collect();
             let warning = format!(

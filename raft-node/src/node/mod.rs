@@ -6,6 +6,7 @@ mod calls;
 mod clock_check;
 mod driver;
 mod executable;
+mod forks;
 mod members;
 #[cfg(debug_assertions)]
 mod precompiled;

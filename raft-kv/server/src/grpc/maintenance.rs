@@ -145,6 +145,7 @@ impl Maintenance for MaintenanceService {
             )
         });
         let fault = self.member.watchdog().fault().map(|it| it.to_string());
+        let fork = self.member.node().fork().map(|it| it.to_string());
         Ok(Response::new(pb::StatusResponse {
             header: Some(self.member.header(view.revision())),
             version: VERSION.to_owned(),
@@ -155,7 +156,12 @@ impl Maintenance for MaintenanceService {
             raft_term: status.term,
             raft_applied_index: status.applied,
             is_learner: !status.voters.contains(&status.id),
-            errors: no_leader.into_iter().chain(alarms).chain(fault).collect(),
+            errors: no_leader
+                .into_iter()
+                .chain(alarms)
+                .chain(fault)
+                .chain(fork)
+                .collect(),
             db_size_quota: space::quota(&self.member).map_or(-1, u64::cast_signed),
             ..pb::StatusResponse::default()
         }))

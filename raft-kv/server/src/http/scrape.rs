@@ -30,6 +30,8 @@ pub(super) async fn sample(scrape: &mut Scrape, member: &Member, directory: Opti
     scrape.set(catalog::CLUSTER_VERSION, member.cluster_version());
     scrape.set(catalog::HAS_LEADER, member.leader().borrow().is_some());
     scrape.set(catalog::IS_LEADER, member.is_leader());
+    let forked = member.node().fork().map_or(0, |fork| fork.peers.len());
+    scrape.set(catalog::FORKED_PEERS, forked as u64);
     scrape.add_times(catalog::SYNC_DURATION, &[], member.node().sync_times());
     for (id, traffic) in member.node().traffic() {
         let id = format!("{id:x}");

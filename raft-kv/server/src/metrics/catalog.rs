@@ -60,6 +60,8 @@ catalog! {
         "The number of leaders that this member has seen."
     FAILURE_TOLERANCE: gauge raft_kv_failure_tolerance
         "How many more voters may fail. Negative if this member reaches no majority."
+    FORKED_PEERS: gauge raft_kv_forked_peers
+        "The number of members whose logs contradict this member's."
     COMMITTED: gauge etcd_server_proposals_committed_total
         "The last committed entry of the log."
     APPLIED: gauge etcd_server_proposals_applied_total

@@ -14,6 +14,7 @@ use super::history::{Broken, History, Tally};
 use super::ledger::Ledger;
 use super::random::Random;
 use crate::codec;
+use crate::core::Stamp;
 use crate::replica::Envelope;
 use crate::testing::server::{Running, Server, Stopped, Task};
 
@@ -72,7 +73,7 @@ pub(super) struct World {
     step: u64,
     queue: BinaryHeap<Reverse<(Time, u64, Event)>>,
     servers: BTreeMap<NodeId, Server<Ledger>>,
-    under_way: BTreeMap<u64, Message>,
+    under_way: BTreeMap<u64, (Message, Option<Stamp>)>,
     history: History,
     tally: Tally,
     /// Nodes that are partitioned from the others.
@@ -206,7 +207,7 @@ impl World {
                 self.with(id, life, |running| Ok(running.core.tick()?))
             }
             Event::Arrives(number) => match self.under_way.remove(&number) {
-                Some(message) => self.arrive(message),
+                Some((message, stamp)) => self.arrive(message, stamp),
                 None => Ok(()),
             },
             Event::Stored(id, life) => {

@@ -55,6 +55,7 @@ impl World {
         let queued = self.closed.remove(&(from, to)).unwrap_or_default();
         if is_answered && !is_refused && self.lives(to, peer_life) {
             self.log(|| format!("node {from} reconnects to node {to}"));
+            self.compare_logs(from, to)?;
             self.send(queued);
             self.with(from, life, |running| {
                 Ok(running.core.report_connected(to)?)

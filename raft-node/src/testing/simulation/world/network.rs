@@ -2,24 +2,26 @@
 
 use raft_kernel::{Message, NodeId};
 
-use super::{Event, Verdict, World};
-use crate::core::{referred, snapshot_in};
+use super::{Event, Ledger, Running, Verdict, World};
+use crate::core::{Stamp, referred, snapshot_in};
 use crate::testing::server::transfer;
 
 impl World {
     pub(super) fn send(&mut self, messages: Vec<Message>) {
         for message in messages {
+            let sender = self.running(message.from);
+            let stamp = sender.map(|it| it.core.stamp_for(&message));
             let copies = 1 + u64::from(self.loss > 0 && self.random.chance(20));
             for _ in 0..copies {
                 let number = self.step;
                 let latency = 1 + self.random.below(if self.loss > 0 { 60 } else { 5 });
                 self.after(latency, Event::Arrives(number));
-                self.under_way.insert(number, message.clone());
+                self.under_way.insert(number, (message.clone(), stamp));
             }
         }
     }
 
-    pub(super) fn arrive(&mut self, message: Message) -> Verdict {
+    pub(super) fn arrive(&mut self, message: Message, stamp: Option<Stamp>) -> Verdict {
         let (from, to) = (message.from, message.to);
         if let Some(queued) = self.closed.get_mut(&(from, to))
             && snapshot_in(&message).is_none()
@@ -64,11 +66,42 @@ impl World {
             }
             self.tally.transfers += 1;
         }
+        if let Some(stamp) = stamp {
+            self.expect_no_fork(from, to, &stamp)?;
+            let receiver = self.running(to);
+            if receiver.is_some_and(|it| it.core.is_undeserved(&message, &stamp)) {
+                return Ok(());
+            }
+        }
         self.with(to, life, |running| {
             // `step` ignores an invalid message. The reason that it returns is not needed here.
             running.core.step(message)?;
             Ok(())
         })
+    }
+
+    /// Compares two logs, as real nodes do when they connect.
+    pub(super) fn compare_logs(&mut self, from: NodeId, to: NodeId) -> Verdict {
+        let Some(question) = self.running(from).map(|it| it.core.stamp(None)) else {
+            return Ok(());
+        };
+        self.expect_no_fork(from, to, &question)?;
+        let reply = self.running(to).map(|it| it.core.stamp_in_reply(&question));
+        reply.map_or(Ok(()), |reply| self.expect_no_fork(to, from, &reply))
+    }
+
+    /// No simulated node forgets its log, so any contradiction is a false alarm.
+    fn expect_no_fork(&mut self, from: NodeId, to: NodeId, stamp: &Stamp) -> Verdict {
+        match self.running(to).and_then(|it| it.core.contradiction(stamp)) {
+            Some(index) => Err(format!(
+                "node {to} finds that the log of node {from} contradicts its own at entry {index}"
+            )),
+            None => Ok(()),
+        }
+    }
+
+    fn running(&mut self, id: NodeId) -> Option<&mut Running<Ledger>> {
+        self.servers.get_mut(&id)?.running.as_mut()
     }
 
     pub(super) fn report(&mut self, to: NodeId, about: NodeId, has_arrived: bool) {
