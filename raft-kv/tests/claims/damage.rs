@@ -3,8 +3,7 @@
 use std::fs;
 use std::io::{Seek, SeekFrom, Write};
 use std::path::Path;
-use std::process::Command;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use raft_kv_server::proto::etcdserverpb::alarm_request::AlarmAction;
 use raft_kv_server::proto::etcdserverpb::kv_client::KvClient;
@@ -19,7 +18,7 @@ use raft_node::Machine;
 use tonic::Code;
 
 use crate::space::{alarm, alarms, disarm, status};
-use crate::support::{Member, Sandbox, http, output, put, start_all, until};
+use crate::support::{Member, Sandbox, http, put, start_all, until};
 
 const RIGHT: &str = "balance=1000;";
 
@@ -116,7 +115,7 @@ async fn rounds(members: &[&Member], count: f64) {
 }
 
 /// Returns the leader and its term, once these members agree on them.
-async fn leader(members: [&Member; 2]) -> (&Member, u64) {
+pub(crate) async fn leader(members: [&Member; 2]) -> (&Member, u64) {
     until("a leader", async || {
         let (one, other) = (status(members[0]).await, status(members[1]).await);
         let ids = [one.header?.member_id, other.header?.member_id];
@@ -345,96 +344,6 @@ async fn restarts_cause_no_warning_about_hashes_and_a_member_that_differs_only_o
     leader([&a, &b]).await.0.logged(r#"member "c""#).await;
     rounds(&[&a, &b], 4.0).await;
     assert!(warnings(&a) <= 1 && warnings(&b) <= 1);
-}
-
-/// Lets `a` keep entries that `b` and `c` lack, with a term that those two then use again. Returns
-/// the name of a member whose reports `a` will skip.
-async fn use_a_term_twice(sandbox: &Sandbox, members: &mut [Member; 3]) -> &'static str {
-    let replace = |from: &str, to: &str| {
-        let _ = fs::remove_dir_all(sandbox.path(to));
-        let mut copy = Command::new("cp");
-        output(copy.arg("-R").args([from, to].map(|it| sandbox.path(it)))).unwrap();
-    };
-    members.iter_mut().for_each(Member::kill);
-    let names = ["a", "b", "c"];
-    for name in names {
-        replace(&format!("{name}.etcd"), name);
-    }
-    // After a split vote, the two terms differ.
-    for _ in 0..20 {
-        let (mut terms, mut skipped) = (Vec::new(), "");
-        for (at, writes) in [(0, 80), (1, 200)] {
-            for name in [names[at], "c"] {
-                replace(name, &format!("{name}.etcd"));
-            }
-            members[at].spawn();
-            members[2].start().await;
-            for count in 0..writes {
-                // A session's id is the index at which it was opened. The first ones can be the same
-                // in both logs, but where a restart opens this one, `a` has only writes.
-                if (at, count) == (1, 15) {
-                    let (leader, _) = leader([&members[1], &members[2]]).await;
-                    let follower = if leader.peer == members[1].peer { 2 } else { 1 };
-                    members[follower].kill();
-                    members[follower].start().await;
-                    rounds(&[&members[follower]], 1.0).await;
-                    skipped = names[follower];
-                }
-                members[2].put(&format!("{}/{count}", names[at]), "").await;
-            }
-            until("all writes", async || members[at].all_at(0).await.ok()).await;
-            terms.push(leader([&members[at], &members[2]]).await.1);
-            if terms.len() == 2 && terms[0] == terms[1] {
-                return skipped;
-            }
-            members.iter_mut().for_each(Member::kill);
-        }
-    }
-    panic!("the terms never matched");
-}
-
-/// The manual forbids starting from an old copy, because this is what can happen.
-#[tokio::test]
-async fn the_leader_warns_about_a_member_whose_log_has_diverged() {
-    let sandbox = Sandbox::new();
-    let mut members = cluster(&sandbox, "--corrupt-check-time 1s").await;
-    let skipped = use_a_term_twice(&sandbox, &mut members).await;
-    let [mut a, b, c] = members;
-    a.start().await;
-    let has_lost_write = async |member: &Member| {
-        let found = until("a read", async || member.all_at(0).await.ok()).await;
-        found.kvs.iter().any(|it| it.key == "a/0")
-    };
-    assert!(has_lost_write(&a).await && !has_lost_write(&b).await);
-
-    let (leader, _) = leader([&b, &c]).await;
-    let (target_id, name) = (id(&a).await, r#"member "a""#);
-    let warning = long_wait(leader, name).await;
-    assert!(
-        warning.contains(&format!("(id {target_id:x})")),
-        "{warning}"
-    );
-    b.put("after", "the warning").await;
-
-    // As the leader, `a` waits in vain for a report that it skips.
-    let mut client = MaintenanceClient::new(leader.channel());
-    client
-        .move_leader(MoveLeaderRequest { target_id })
-        .await
-        .unwrap();
-    let warning = long_wait(&a, &format!("member {skipped:?}")).await;
-    assert!(warning.contains("no hash"), "{warning}");
-}
-
-/// Waits for a log line, and allows for the minute that the leader gives a slow member.
-async fn long_wait(member: &Member, text: &str) -> String {
-    let start = Instant::now();
-    until("the end of that minute", async || {
-        let is_over = start.elapsed() > harness::TIMEOUT / 2;
-        (is_over || member.log().contains(text)).then_some(())
-    })
-    .await;
-    member.logged(text).await
 }
 
 #[tokio::test]

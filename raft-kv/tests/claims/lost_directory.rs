@@ -77,6 +77,14 @@ async fn a_member_that_has_lost_entries_stays_down() {
         shell(&sandbox, "rm -r c.etcd; mv old c.etcd");
         member.spawn();
         stays_down_because(&mut member, "has lost entries").await;
+
+        // Without the leader, nothing would reveal the loss again.
+        leader.kill();
+        member.spawn();
+        stays_down_because(&mut member, "lost-entries.txt").await;
+        sandbox.run("salvage backup --data-dir c.etcd").unwrap();
+        member.add_options("--force-new-cluster");
+        member.start().await;
     }
 }
 

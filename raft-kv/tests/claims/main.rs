@@ -10,6 +10,7 @@ mod damage;
 mod directory;
 mod distance;
 mod fixed_settings;
+mod forks;
 mod identity;
 mod inputs;
 #[cfg(target_os = "linux")]

@@ -11,7 +11,7 @@ use crate::nodes::{List, Site, until, within};
 
 const PATIENCE: Duration = Duration::from_secs(60);
 
-fn copy(site: &Site, from: &str, to: &str) {
+pub(crate) fn copy(site: &Site, from: &str, to: &str) {
     let _ = fs::remove_dir_all(site.directory(to));
     fs::create_dir(site.directory(to)).expect("the disk works");
     for file in fs::read_dir(site.directory(from)).expect("the directory exists") {
@@ -228,6 +228,9 @@ async fn a_node_on_an_old_copy_of_its_directory_stops() {
     let why = stopped(&old).await;
     assert!(why.contains("old copy"), "{why}");
     assert_eq!(old.stopped().await.kind(), StopKind::LostEntries);
+    // Without its leader, the node would not notice the loss again.
+    one.stop().await;
+    assert!(refusal(two()).await.contains("has lost entries"));
 }
 
 #[tokio::test(flavor = "multi_thread")]

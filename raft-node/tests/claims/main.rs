@@ -11,6 +11,7 @@ mod directory;
 mod divergence;
 mod extremes;
 mod failover;
+mod forks;
 mod founding;
 mod hostile;
 mod identity;
