@@ -132,6 +132,17 @@ async fn list(node: &Node<List>) -> Vec<u64> {
     within(PATIENCE, || node.read(|list| list.0.clone())).await
 }
 
+/// A request for a transfer is sent only once, and is lost if the node knows no leader.
+async fn lead(node: &Node<List>) {
+    for _ in 0..10 {
+        list(node).await;
+        if node.lead(node.id()).await.is_ok() {
+            return;
+        }
+    }
+    panic!("node {} does not become the leader", node.id());
+}
+
 async fn until_fork(node: &Node<List>, is_right: impl Fn(Option<Fork>) -> bool) {
     let waiting = async {
         while !is_right(node.fork()) {
@@ -164,13 +175,13 @@ async fn a_fork_is_noticed_on_an_old_connection_and_outlasts_its_evidence() {
     let (cluster, [a, b, c]) = Cluster::forked().await;
     cluster.cut(&[('a', 'c')]);
     // If `c` leads, nothing would make `a` and `b` talk.
-    let _ = b.lead(b.id()).await;
+    lead(&b).await;
     assert_cut_off(&a).await;
     until_fork(&a, |it| it.is_some()).await;
     compact([&b, &c]).await;
     b.stop().await;
     let b = cluster.start('b').await;
-    within(PATIENCE, || b.lead(b.id())).await;
+    lead(&b).await;
     assert_cut_off(&a).await;
     assert!(a.fork().is_some_and(|it| !it.is_outvoted));
 }
