@@ -36,7 +36,7 @@ pub struct Config {
     ///
     /// A node that calls [`read_index`](crate::RawNode::read_index) must use a new seed for every
     /// start. Otherwise, the late response to a read from before the restart can confirm a new
-    /// read, which is then stale.
+    /// read, which is then stale. With the default seed, only a leader accepts reads.
     pub seed: u64,
     /// The minimum election timeout in ticks. The actual timeout is randomized between this value
     /// and twice this value (paper, section 5.2).
@@ -129,13 +129,13 @@ pub struct Config {
     /// Keep this above 0, and have no more reads than this waiting for an answer on a node.
     /// Otherwise, a busy follower may discard every read before its answer arrives.
     pub max_pending_reads: usize,
-    /// Whether a follower forwards proposals to its leader. Otherwise, it drops them.
+    /// Whether a follower forwards proposals to its leader. By default, it drops them.
     ///
-    /// A duplicate of a [forwarded proposal](crate::MessageBody::Propose) can commit twice. So turn
-    /// this off, unless the transport never repeats a message, not even after a reconnect. It may
-    /// also stay on if the state machine skips repeated commands and you propose configuration
-    /// changes only on the leader. A repeated change cannot be skipped, because the engine may
-    /// replay it at a restart.
+    /// A duplicate of a [forwarded proposal](crate::MessageBody::Propose) can commit twice. So
+    /// leave this off, unless the transport never repeats a message, not even after a reconnect.
+    /// You may also turn it on if the state machine skips repeated commands and you propose
+    /// configuration changes only on the leader. A repeated change cannot be skipped, because the
+    /// engine may replay it at a restart.
     pub forward_proposals: bool,
     /// Whether a leader refuses configuration changes that come too early: before the previous
     /// change has been applied, or before a joint configuration has been left. If this is `true`,
@@ -323,7 +323,7 @@ impl Config {
             pre_vote: true,
             reads: ReadMode::Safe,
             max_pending_reads: 4096,
-            forward_proposals: true,
+            forward_proposals: false,
             validate_conf_changes: true,
             step_down_on_removal: true,
         }

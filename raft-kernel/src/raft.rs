@@ -75,6 +75,7 @@ pub(crate) struct Raft<S> {
     pub(crate) check_quorum: bool,
     pub(crate) pre_vote: bool,
     pub(crate) forward_proposals: bool,
+    pub(crate) has_default_seed: bool,
     pub(crate) validate_conf_changes: bool,
     pub(crate) step_down_on_removal: bool,
 }
@@ -124,6 +125,7 @@ impl<S: Storage> Raft<S> {
             check_quorum: config.check_quorum,
             pre_vote: config.pre_vote,
             forward_proposals: config.forward_proposals,
+            has_default_seed: config.seed == 0,
             validate_conf_changes: config.validate_conf_changes,
             step_down_on_removal: config.step_down_on_removal,
         };

@@ -326,7 +326,8 @@ impl<S: Storage> RawNode<S> {
     /// [`max_pending_reads`](Config::max_pending_reads) reads waiting in step 2.
     ///
     /// # Errors
-    /// Returns [`Error::RequestDropped`] with the reason.
+    /// Returns [`Error::RequestDropped`] with the reason, or [`Error::InvalidConfig`] if the node
+    /// follows a leader and has the default seed.
     pub fn read_index(&mut self, context: impl Into<Bytes>) -> Result<(), Error> {
         self.guarded(|raft| raft.read_index(context.into()))
     }

@@ -190,6 +190,13 @@ impl<S: Storage> Raft<S> {
         let leader = self
             .leader
             .ok_or(Error::RequestDropped(DropReason::NoLeader))?;
+        // The ids would repeat after a restart, so a late response could confirm a new read. A
+        // leader's ids may repeat, because it never leads the same term again.
+        if self.has_default_seed {
+            let why = "a follower cannot read with the default seed, 0; give Config::seed a \
+                       random value at every start";
+            return Err(Error::InvalidConfig(why.to_owned()));
+        }
         let read = self.reads.forward(context);
         self.send(leader, MessageBody::ReadIndex { read });
         Ok(())

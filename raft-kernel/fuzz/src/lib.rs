@@ -114,6 +114,7 @@ fn node_in(role: u8) -> RawNode<MemoryStorage> {
         commit: 5,
     });
     let mut config = Config::new(1);
+    config.forward_proposals = true;
     config.pre_vote = role & 4 != 0;
     config.check_quorum = role & 8 != 0;
     if role & 16 != 0 {

@@ -98,6 +98,7 @@ fn config(random: &mut Random, features: Features, id: NodeId) -> Config {
         },
         check_quorum: features.check_quorum,
         pre_vote: features.pre_vote,
+        forward_proposals: true,
         step_down_on_removal: features.step_down_on_removal,
         ..Config::new(id)
     }

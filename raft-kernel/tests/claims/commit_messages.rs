@@ -119,7 +119,10 @@ fn a_read_on_a_follower_does_not_wait_for_a_heartbeat() {
         ..piggybacked(id)
     };
     for config in [&piggybacked as &dyn Fn(NodeId) -> Config, &by_lease] {
-        let mut network = with_leader(config);
+        let mut network = with_leader(|id| Config {
+            seed: id,
+            ..config(id)
+        });
         network.propose(1, "a");
         assert!(network.commands(2).is_empty());
         network.node(2).read_index("x").unwrap();

@@ -9,7 +9,7 @@
 //! `reads_mixed_up.rs` tests read ids, and `dissertation_6_4_1_lease.rs` tests the lease.
 
 use crate::network::words::{accepted, append, command, message, vote};
-use crate::network::{Network, plain};
+use crate::network::{Network, plain, seeded};
 use raft_kernel::{
     Change, ConfChange, ConfState, Config, DropReason, Error, Message, MessageBody, NodeId, ReadId,
     ReadMode, Role, Transition,
@@ -135,7 +135,7 @@ fn a_lost_round_of_heartbeats_is_repeated() {
 /// purpose of the read index.
 #[test]
 fn a_replaced_leader_answers_no_reads() {
-    let mut network = Network::of(3);
+    let mut network = Network::with(3, seeded);
     network.elect(1);
     network.isolate(1);
     network.elect(2);
@@ -254,7 +254,7 @@ fn the_number_of_pending_reads_is_limited() {
 
 #[test]
 fn a_follower_requests_a_read_index_from_its_leader() {
-    let mut network = Network::of(3);
+    let mut network = Network::with(3, seeded);
     network.elect(1);
     network.propose(1, "a");
     for (id, context) in [(2, "x"), (3, "y")] {
@@ -268,6 +268,8 @@ fn a_follower_requests_a_read_index_from_its_leader() {
 #[test]
 fn a_learner_can_read_but_does_not_confirm_reads() {
     let mut network = Network::with_learner(3);
+    network.server(4).config = seeded(4);
+    network.restart(4);
     network.elect(1);
     network.node(4).read_index("x").unwrap();
     network.settle();

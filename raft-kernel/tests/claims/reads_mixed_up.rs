@@ -4,11 +4,11 @@
 //! Responses that are late, duplicated, from another term or unexpected are ignored.
 
 use crate::network::words::message;
-use crate::network::{Network, plain};
+use crate::network::{Network, seeded};
 use raft_kernel::{Config, Error, Message, MessageBody, NodeId, ReadId};
 
 fn with_leader() -> Network {
-    let mut network = Network::of(3);
+    let mut network = Network::with(3, seeded);
     network.elect(1);
     network
 }
@@ -157,7 +157,7 @@ fn a_follower_forgets_its_reads_when_the_leader_changes() {
 fn a_follower_remembers_only_its_latest_reads() {
     let mut network = Network::with(3, |id| Config {
         max_pending_reads: 2,
-        ..plain(id)
+        ..seeded(id)
     });
     network.elect(1);
     let reads = ["a", "b", "c"].map(|context| ask_follower(&mut network, context));

@@ -17,6 +17,7 @@ fn settings(id: NodeId) -> Config {
     Config {
         election_ticks: ELECTION_TICKS,
         storage_writes: StorageWrites::Asynchronous,
+        forward_proposals: true,
         ..Config::new(id)
     }
 }

@@ -232,7 +232,11 @@ fn no_configuration_commits_without_a_majority() {
 /// order.
 fn everything_sent() -> Vec<String> {
     let everybody = config_of(&[1, 2, 3, 4, 5], &[1, 2, 6], &[7]);
-    let mut network = Network::founded_as(&everybody, (1..=7).map(Config::new));
+    let config = |id| Config {
+        seed: id,
+        ..Config::new(id)
+    };
+    let mut network = Network::founded_as(&everybody, (1..=7).map(config));
     let sent = Arc::new(Mutex::new(Vec::new()));
     let list = Arc::clone(&sent);
     network.drop_when(move |message: &Message| {

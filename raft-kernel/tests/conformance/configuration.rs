@@ -13,6 +13,8 @@ pub(crate) fn configuration(case: &Case) -> Result<Config, String> {
         bytes: bytes("inflight-bytes")?.unwrap_or(0),
     };
     Ok(Config {
+        // Followers read in some scripts.
+        seed: 1,
         election_ticks: 3,
         heartbeat_ticks: 1,
         storage_writes: if flag("async-storage-writes")? {
@@ -35,6 +37,7 @@ pub(crate) fn configuration(case: &Case) -> Result<Config, String> {
             Some("lease-based") => ReadMode::Lease,
             Some(other) => return Err(format!("invalid read-only option \"{other}\"")),
         },
+        forward_proposals: true,
         validate_conf_changes: !flag("disable-conf-change-validation")?,
         step_down_on_removal: flag("step-down-on-removal")?,
         // etcd's leaders have no write timeout.

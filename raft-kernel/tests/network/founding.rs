@@ -7,12 +7,21 @@ use raft_kernel::{
 use super::words;
 
 /// Returns the settings that most tests use: Raft as in the paper, with no pre-vote or check
-/// quorum.
+/// quorum. Followers forward proposals, so that the tests cover that path too.
 pub(crate) fn plain(id: NodeId) -> Config {
     Config {
         pre_vote: false,
         check_quorum: false,
+        forward_proposals: true,
         ..Config::new(id)
+    }
+}
+
+/// Returns the settings of [`plain`], but with a seed, which a follower needs for reads.
+pub(crate) fn seeded(id: NodeId) -> Config {
+    Config {
+        seed: id,
+        ..plain(id)
     }
 }
 

@@ -24,7 +24,7 @@ use raft_kernel::{
 };
 
 #[allow(unused_imports)] // As above.
-pub(crate) use founding::{asynchronous, founded, plain, with_log};
+pub(crate) use founding::{asynchronous, founded, plain, seeded, with_log};
 use observer::Observer;
 use server::{MachineFate, Server};
 

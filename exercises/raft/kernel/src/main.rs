@@ -34,6 +34,8 @@ impl Node for Adapter {
             election_ticks: 15,
             heartbeat_ticks: 5,
             pre_vote: true,
+            // Sessions skip a command that the network has repeated.
+            forward_proposals: true,
             // Small enough that a repair takes several messages.
             max_message_bytes: 2048,
             ..Config::new(id)

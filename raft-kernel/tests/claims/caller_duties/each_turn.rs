@@ -271,17 +271,17 @@ fn duplicate_all_messages(follower: Config) -> Network {
     network
 }
 
-/// D12.
+/// D12. Forwarding is off by default.
 #[test]
 fn duplicated_messages_repeat_proposals_unless_forwarding_is_off() {
-    let mut forwarding = duplicate_all_messages(plain(2));
+    let mut forwarding = duplicate_all_messages(Config {
+        forward_proposals: true,
+        ..Config::new(2)
+    });
     assert_eq!(forwarding.commands(1), ["pay", "pay"]);
     assert_eq!(forwarding.server(1).machine.conf_state.voters, [1, 2, 3, 4]);
 
-    let mut direct = duplicate_all_messages(Config {
-        forward_proposals: false,
-        ..plain(2)
-    });
+    let mut direct = duplicate_all_messages(Config::new(2));
     assert_eq!(direct.commands(1), ["pay"]);
     assert_eq!(direct.server(1).machine.conf_state.voters, [1, 2, 3]);
 }

@@ -3,11 +3,11 @@
 use raft_kernel::{Config, Error, NodeId, ReadMode, Role};
 
 use super::{LONG, Latency, NOTHING, answer_to_read, try_to_write};
-use crate::network::{Network, asynchronous, plain};
+use crate::network::{Network, asynchronous, plain, seeded};
 
 /// Node 1 has missed both the election of node 2 and its write.
 fn deposed_leader() -> Network {
-    let mut network = Network::of(3);
+    let mut network = Network::with(3, seeded);
     network.elect(1);
     network.isolate(1);
     network.elect(2);
@@ -77,6 +77,7 @@ fn a_read_is_stale_unless_it_waits_for_its_read_index() {
 /// many answers it gets.
 fn read_steadily(limit: usize) -> usize {
     let mut network = Network::with(3, |id| Config {
+        seed: id,
         max_pending_reads: 2,
         ..Config::new(id)
     });

@@ -1,7 +1,8 @@
 //! Starting and recovering.
 
 use raft_kernel::{
-    Change, ConfChange, Entry, MemoryStorage, MessageBody, NodeId, RawNode, Role, Snapshot, Storage,
+    Change, ConfChange, Config, Entry, Error, MemoryStorage, MessageBody, NodeId, RawNode, Role,
+    Snapshot, Storage,
 };
 
 use super::{
@@ -9,7 +10,7 @@ use super::{
     try_to_write, unobserved, with_deposed_leader,
 };
 use crate::network::machine::Machine;
-use crate::network::{Network, asynchronous, plain};
+use crate::network::{Network, asynchronous, plain, seeded};
 
 /// Nodes 1 and 2 commit "acknowledged". The machine of node 2 gets an empty disk, and returns with
 /// the given id.
@@ -245,7 +246,7 @@ fn a_state_machine_behind_its_snapshot_skips_entries_unless_it_is_restored() {
 /// The leader's answer to a read on node 2 is delayed. Node 2 restarts, misses a write, and starts
 /// another read. Then the old answer arrives. Returns what the new read sees, if it is answered.
 fn read_after_a_restart(next_seed: fn(u64) -> u64) -> Option<Vec<String>> {
-    let mut network = Network::of(3);
+    let mut network = Network::with(3, seeded);
     network.elect(1);
     network.drop_when(|message| matches!(message.body, MessageBody::ReadIndexResponse { .. }));
     network.node(2).read_index("old read").unwrap();
@@ -270,4 +271,41 @@ fn read_after_a_restart(next_seed: fn(u64) -> u64) -> Option<Vec<String>> {
 fn an_old_answer_confirms_a_new_read_unless_the_seed_changes() {
     assert_eq!(read_after_a_restart(|seed| seed).unwrap(), NOTHING);
     assert_eq!(read_after_a_restart(|seed| seed + 1), None);
+}
+
+/// D6. The default seed is the same at every start.
+#[test]
+fn a_follower_with_the_default_seed_refuses_reads() {
+    let mut network = Network::with(3, Config::new);
+    network.elect(1);
+    let error = network.node(2).read_index("x").unwrap_err();
+    assert!(matches!(error, Error::InvalidConfig(_)), "{error}");
+    assert!(error.to_string().contains("seed"), "{error}");
+    assert!(!network.node(2).has_ready(), "nothing is sent");
+
+    network.propose(1, "a");
+    assert_eq!(network.commands(2), ["a"]);
+}
+
+/// D6 does not bind a leader: it repeats its read ids after a restart, but in a newer term.
+#[test]
+fn an_old_answer_confirms_no_read_of_a_leader_with_the_default_seed() {
+    let mut network = Network::of(3);
+    let read_unconfirmed = |network: &mut Network| {
+        network.elect(1);
+        network.drop_when(|it| matches!(it.body, MessageBody::HeartbeatResponse { .. }));
+        network.node(1).read_index("x").unwrap();
+        network.settle();
+        network.heal();
+        network.lost.pop().unwrap()
+    };
+    let old = read_unconfirmed(&mut network);
+    network.restart(1);
+    let new = read_unconfirmed(&mut network);
+    assert_eq!(old.body, new.body);
+
+    network.hear(old);
+    assert_eq!(answer_to_read(&mut network, 1), None);
+    network.hear(new);
+    assert_eq!(answer_to_read(&mut network, 1).unwrap(), NOTHING);
 }
