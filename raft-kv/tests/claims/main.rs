@@ -22,6 +22,7 @@ mod memory;
 mod monitoring;
 mod peer_urls;
 mod permissions;
+mod previous_values;
 mod reference;
 mod restarts;
 #[cfg(target_os = "linux")]

@@ -3,7 +3,7 @@
 #[cfg(test)]
 mod tests;
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -142,6 +142,33 @@ struct Options {
     start: Revision,
     /// When to notify the client of progress. `None`: never.
     progress: Option<Progress>,
+}
+
+impl Options {
+    fn wants(&self, event: &Event) -> bool {
+        if event.is_delete {
+            self.deletes
+        } else {
+            self.puts
+        }
+    }
+
+    /// The first revision in which the client would miss a previous value that it has asked for.
+    fn first_incomplete(&self, events: &[Event]) -> Option<Revision> {
+        if !self.prev_kv || !events.iter().any(Event::lacks_previous) {
+            return None;
+        }
+        // A transaction can create a key and change it again. Such a key has no previous value.
+        let mut created = HashSet::new();
+        events.iter().find_map(|event| {
+            let change = (event.kv.mod_revision, &event.kv.key[..]);
+            if event.kv.version == 1 {
+                created.insert(change);
+            }
+            let is_missed = self.wants(event) && event.lacks_previous();
+            (is_missed && !created.contains(&change)).then_some(change.0)
+        })
+    }
 }
 
 /// Says when a watch's next progress notification is due. A periodic check (`check_progress`)
@@ -299,20 +326,58 @@ impl Client {
 
     async fn tell(&mut self, news: News) -> Result<(), End> {
         match news {
-            News::Events(watch, events) => self.send_events(watch, events).await,
-            News::Compacted(watch, revision) => {
-                self.options.remove(&watch);
-                let answer = WatchResponse {
-                    watch_id: watch,
-                    canceled: true,
-                    compact_revision: revision,
-                    ..WatchResponse::default()
+            News::Events(watch, mut events) => {
+                let options = self.options.get(&watch);
+                let Some(revision) = options.and_then(|it| it.first_incomplete(&events)) else {
+                    return self.send_events(watch, events).await;
                 };
-                // Clients expect revision 0 in the header of this answer.
-                self.send(0, answer).await
+                events.retain(|event| event.kv.mod_revision < revision);
+                self.send_events(watch, events).await?;
+                self.cancel_incomplete(watch, revision).await
+            }
+            News::Compacted(watch, revision) => {
+                self.send_compacted(watch, revision, String::new()).await
             }
             News::Progress(revision) => self.send_progress(revision).await,
         }
+    }
+
+    /// Ends a watch that cannot get the previous values of `revision`. It ends as compacted,
+    /// because that makes clients read the keys again. Go's client hides any other reason, and its
+    /// caller would resume at the same revision forever.
+    async fn cancel_incomplete(&mut self, watch: WatchId, revision: Revision) -> Result<(), End> {
+        self.events.cancel(watch);
+        let view = self.member.reader().view().ok();
+        let compacted = view.and_then(|view| view.compacted()).unwrap_or(0);
+        let mut why = format!("the previous values of revision {revision} ");
+        if revision <= compacted {
+            why += "have been compacted";
+        } else {
+            why += "are larger than 64 MiB. Change fewer keys at a time";
+            limit_log::reached("answer_bytes", format_args!("cancelled a watch: {why}"));
+        }
+        let next = compacted.max(revision + 1);
+        self.send_compacted(watch, next, format!("etcdserver: {why}"))
+            .await
+    }
+
+    /// Tells the client that its watch has ended, and that a new one can start at `next`.
+    async fn send_compacted(
+        &mut self,
+        watch: WatchId,
+        next: Revision,
+        cancel_reason: String,
+    ) -> Result<(), End> {
+        self.options.remove(&watch);
+        let answer = WatchResponse {
+            watch_id: watch,
+            canceled: true,
+            compact_revision: next,
+            cancel_reason,
+            ..WatchResponse::default()
+        };
+        // Clients expect revision 0 in the header of this answer.
+        self.send(0, answer).await
     }
 
     async fn send_events(&mut self, watch: WatchId, events: Vec<Event>) -> Result<(), End> {
@@ -320,13 +385,7 @@ impl Client {
             return Ok(());
         };
         let revision = events.last().map_or(0, |event| event.kv.mod_revision);
-        let events = events.into_iter().filter(|event| {
-            if event.is_delete {
-                options.deletes
-            } else {
-                options.puts
-            }
-        });
+        let events = events.into_iter().filter(|event| options.wants(event));
         let events: Vec<_> = events.map(|it| convert(it, options.prev_kv)).collect();
         if events.is_empty() {
             return Ok(());
