@@ -26,6 +26,15 @@ pub(crate) const LONG_REVISION: Revision = 100_000_000_000_000;
 /// [`LONG_REVISION`] until 2056.
 const REVISION_EPOCH: Duration = Duration::from_secs(1_735_689_600);
 
+/// What is added to the revision by default when a backup is restored on every host: more than a
+/// day of 100 000 writes a second. The hosts must agree although they restore at different times,
+/// so it cannot depend on the clock.
+pub(crate) const CLUSTER_BUMP: u64 = 10_000_000_000;
+
+/// What an operator is told about a backup with [`Report::is_cut_off`].
+pub(crate) const CUT_OFF: &str =
+    "The backup may lack acknowledged writes, because its member was cut off from the majority";
+
 /// What a backup contains.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Summary {
@@ -71,9 +80,9 @@ impl fmt::Display for Summary {
 #[non_exhaustive]
 pub struct RestoreOptions {
     /// What to add to the revision, as [`bump_revision`] describes. If it is `None`, a snapshot of
-    /// etcd keeps its revision, and so does a backup that is restored for a `cluster`, whose hosts
-    /// must all get the same state. Otherwise the revision is derived from the clock, so that it
-    /// exceeds those that clients have seen.
+    /// etcd keeps its revision. Any other backup gets one above those that clients have seen: it is
+    /// derived from the clock, or raised by 10<sup>10</sup> for a `cluster`, whose hosts must all
+    /// get the same state.
     pub bump: Option<u64>,
     /// Whether the file is checked against its SHA-256, and against the hash of its store.
     pub hash_check: HashCheck,
@@ -90,6 +99,8 @@ pub struct Report {
     pub summary: Summary,
     /// Which program wrote it.
     pub origin: Origin,
+    /// Whether its member could reach no leader, so that it may lack acknowledged writes.
+    pub is_cut_off: bool,
     /// The users who need a new password to log in to this program.
     pub locked_out: Vec<String>,
     /// The users who need a new password to log in to etcd.
@@ -98,15 +109,32 @@ pub struct Report {
     pub cluster: Option<u64>,
 }
 
+impl Report {
+    /// Fails if the backup may lack acknowledged writes.
+    pub(crate) fn complete(self) -> io::Result<Self> {
+        if !self.is_cut_off {
+            return Ok(self);
+        }
+        Err(io::Error::other(format!(
+            "it is readable, with {}. {CUT_OFF}. Take another from a member that has a leader. If \
+             the majority is lost, keep this one: `raft-kv restore` accepts it",
+            self.summary
+        )))
+    }
+}
+
 /// Checks a backup by restoring it into the empty directory `scratch` and reading every key.
 ///
 /// # Errors
-/// Fails if the file is damaged or has another format.
+/// Fails if the file is damaged or has another format, or if its member [was cut
+/// off](Report::is_cut_off).
 pub fn verify(file: &Path, scratch: &Path) -> io::Result<Summary> {
-    inspect(file, HashCheck::Required, scratch).map(|report| report.summary)
+    let report = inspect(file, HashCheck::Required, scratch)?;
+    Ok(report.complete()?.summary)
 }
 
-/// Checks a backup like [`verify`], and reports more about it.
+/// Checks a backup like [`verify`], and reports more about it. It accepts one whose member was cut
+/// off.
 ///
 /// # Errors
 /// Fails if the file is damaged or has another format.
@@ -220,7 +248,8 @@ fn unpack(file: &Path, options: &RestoreOptions, scratch: &Path) -> io::Result<(
     let revision = snapshot_revision(image.fill_buf()?)?;
     let bump = match options.bump {
         Some(bump) => bump,
-        None if origin == Origin::Etcd || options.cluster.is_some() => 0,
+        None if origin == Origin::Etcd => 0,
+        None if options.cluster.is_some() => CLUSTER_BUMP,
         None => default_bump(revision, UNIX_EPOCH.elapsed().unwrap_or_default())?,
     };
     let mut image = bump_revision(image, bump)?;
@@ -247,6 +276,7 @@ fn unpack(file: &Path, options: &RestoreOptions, scratch: &Path) -> io::Result<(
     let report = Report {
         summary,
         origin,
+        is_cut_off: backup::is_from_cut_off_member(file),
         locked_out: backup::users_locked_out(&state),
         locked_out_of_etcd: backup::users_locked_out_of_etcd(&state),
         cluster: None,

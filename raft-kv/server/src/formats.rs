@@ -52,6 +52,10 @@ pub(crate) const RECORDS_BUCKET: &str = "raft-kv";
 /// begin the padding. Older programs neither write nor read it.
 pub(crate) const SOURCE_HASH: &str = "raft-kv-source-hash";
 
+/// Follows the bytes of [`SOURCE_HASH`] if the member could reach no leader. Older programs and
+/// etcd ignore it.
+pub(crate) const CUT_OFF_MARK: &[u8] = b"cut off";
+
 /// The first cluster version in which `MemberAdd` reserves a Raft id.
 pub const RESERVATIONS_SINCE_VERSION: u32 = 3;
 

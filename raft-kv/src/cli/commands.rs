@@ -35,7 +35,7 @@ pub(super) enum Command {
         #[arg(value_name = "HOST", default_value = "localhost")]
         hosts: Vec<Host>,
     },
-    /// Check that a backup can be restored
+    /// Check that a backup can be restored, and that its member was not cut off
     ///
     /// The backup is unpacked in the system's temporary directory. Set TMPDIR to use another one.
     Verify(BackupFile),

@@ -437,8 +437,10 @@ async fn a_learner_sends_its_own_data_once_its_leader_has_lost_the_majority() {
     start_existing(&mut c, "c", &[("a", &a), ("b", &b)]);
     assert_eq!(own_id(&c).await, third);
     c.put("key", "value").await;
+    crate::backups::verified(&sandbox, &c).await.unwrap();
     b.kill();
-    crate::backups::snapshot(&c).await;
+    let why = crate::backups::verified(&sandbox, &c).await.unwrap_err();
+    assert!(why.contains("was cut off"), "{why}");
     assert_eq!(c.metric("raft_kv_local_backups_total").await, Some(1.0));
 }
 

@@ -6,14 +6,19 @@ use std::fs;
 use std::process::Command;
 use std::time::UNIX_EPOCH;
 
-use harness::SmallDisk;
+use harness::{SmallDisk, needs};
 use raft_kv_server::formats::ETCD_BACKUPS_SINCE_VERSION;
 use raft_kv_server::proto::etcdserverpb::maintenance_client::MaintenanceClient;
-use raft_kv_server::proto::etcdserverpb::{HashKvRequest, SnapshotRequest};
+use raft_kv_server::proto::etcdserverpb::{
+    AlarmRequest, AlarmType, HashKvRequest, SnapshotRequest, WatchCreateRequest,
+    alarm_request::AlarmAction,
+};
 
 use tonic::Code;
 
-use crate::space::fill;
+use self::etcd::Etcd;
+use crate::previous_values::{next, watch};
+use crate::space::{fill, status};
 use crate::support::{Member, PROGRAM, Sandbox, output, start_all, until};
 
 /// Does what `etcdctl snapshot save` does.
@@ -26,6 +31,12 @@ pub(crate) async fn snapshot(member: &Member) -> Vec<u8> {
         file.extend(piece.blob);
     }
     file
+}
+
+/// Saves a backup as the file `backup`, and returns what `raft-kv verify` says.
+pub(crate) async fn verified(sandbox: &Sandbox, member: &Member) -> Result<String, String> {
+    fs::write(sandbox.path("backup"), snapshot(member).await).unwrap();
+    sandbox.run("verify backup")
 }
 
 /// Waits until the cluster of a member that has just started has raised its version.
@@ -45,6 +56,7 @@ async fn a_backup_restored_with_the_same_list_on_every_host_starts_in_any_order(
     fs::write(sandbox.path("older"), snapshot(&old).await).unwrap();
     let revision = old.put("color", "blue").await;
     fs::write(sandbox.path("backup"), snapshot(&old).await).unwrap();
+    let seen = old.put("color", "green").await;
 
     let [mut a, mut b, mut c] = sandbox.listed("");
     let mut list =
@@ -67,6 +79,8 @@ async fn a_backup_restored_with_the_same_list_on_every_host_starts_in_any_order(
     ] {
         assert!(!restore(other).unwrap().contains(id), "{other}");
     }
+    let kept = restore("backup --name a --data-dir 4 --bump-revision 0").unwrap();
+    assert!(kept.contains(&format!("at revision {revision},")), "{kept}");
     for (wrong, cause) in [
         ("backup", "no member named `default`"),
         (
@@ -79,7 +93,8 @@ async fn a_backup_restored_with_the_same_list_on_every_host_starts_in_any_order(
 
     c.spawn();
     b.start().await;
-    assert_eq!(b.put("size", "7").await, revision + 1);
+    let bumped = revision + 10_000_000_000;
+    assert_eq!(b.put("size", "7").await, bumped + 1);
     restore("backup --name a").unwrap();
     a.start().await;
     a.tolerates(1.0).await;
@@ -87,7 +102,14 @@ async fn a_backup_restored_with_the_same_list_on_every_host_starts_in_any_order(
     assert_eq!(format!("{:016x}", all.header.unwrap().cluster_id), id);
     assert_eq!(all.kvs, c.all_at(0).await.unwrap().kvs);
     assert_eq!(all.count, 2);
-    assert_eq!(a.all_at(revision - 1).await.unwrap().kvs[0].value, "red");
+    for member in [&a, &b, &c] {
+        let resumed = WatchCreateRequest {
+            start_revision: seen + 1,
+            ..WatchCreateRequest::default()
+        };
+        let answer = next(&mut watch(member, resumed).await).await;
+        assert_eq!((answer.canceled, answer.compact_revision), (true, bumped));
+    }
     writes_etcds_format(&a).await;
 }
 
@@ -334,21 +356,105 @@ const LOCAL_BACKUPS: &str = "raft_kv_local_backups_total";
 #[tokio::test]
 async fn a_member_that_can_reach_no_leader_sends_its_own_data_and_counts_that() {
     // Stopped processes keep their connections open, like machines that have lost power.
-    let lose_majority = async |signal| {
+    let lose_majority = async |signal, options| {
         let sandbox = Sandbox::new();
-        let mut members = sandbox.listed("");
+        let mut members = sandbox.listed(options);
         start_all(&mut members).await;
         members[0].put("key", "value").await;
-        snapshot(&members[0]).await;
+        verified(&sandbox, &members[0]).await.unwrap();
         assert_eq!(members[0].metric(LOCAL_BACKUPS).await, Some(0.0));
         members[1..].iter().for_each(|it| it.signal(signal));
-        fs::write(sandbox.path("backup"), snapshot(&members[0]).await).unwrap();
-        let report = sandbox.run("verify backup").unwrap();
-        assert!(report.contains("1 key"), "{report}");
+        for report in [
+            verified(&sandbox, &members[0]).await.unwrap_err(),
+            sandbox.run("verify backup --skip-hash-check").unwrap_err(),
+            sandbox.run("restore backup --name new").unwrap(),
+        ] {
+            assert!(report.contains("1 key"), "{report}");
+            assert!(report.contains("was cut off"), "{report}");
+        }
         members[0].logged("its backup may be behind").await;
         assert_eq!(members[0].metric(LOCAL_BACKUPS).await, Some(1.0));
+        // The mark belongs to the file, and not to the data.
+        let new = sandbox.member("new", "").await;
+        assert!(verified(&sandbox, &new).await.unwrap().contains("1 key"));
     };
-    tokio::join!(lose_majority("KILL"), lose_majority("STOP"));
+    tokio::join!(
+        lose_majority("KILL", ""),
+        lose_majority("STOP", ""),
+        lose_majority("KILL", "--max-cluster-version 2")
+    );
+}
+
+/// Returns a backup with one key, from a member that has lost its majority.
+async fn cut_off_backup() -> Vec<u8> {
+    let sandbox = Sandbox::new();
+    let mut members = sandbox.listed("");
+    start_all(&mut members).await;
+    writes_etcds_format(&members[0]).await;
+    members[0].put("key", "value").await;
+    members[1..].iter_mut().for_each(Member::kill);
+    verified(&sandbox, &members[0]).await.unwrap_err();
+    fs::read(sandbox.path("backup")).unwrap()
+}
+
+#[tokio::test]
+async fn etcd_restores_the_backup_of_a_member_that_was_cut_off() {
+    let Some(etcd) = Etcd::recent() else { return };
+    fs::write(etcd.sandbox.path("backup"), cut_off_backup().await).unwrap();
+    let theirs = etcd.start("theirs", Some("backup")).await;
+    assert_eq!(etcd.ctl(&theirs, "get key"), "key\nvalue\n");
+    // etcd keeps the bucket with the mark, which says nothing about its own snapshots.
+    verified(&etcd.sandbox, &theirs).await.unwrap();
+}
+
+#[tokio::test]
+async fn the_previous_release_restores_the_backup_of_a_member_that_was_cut_off() {
+    let Some(old) = needs::variable("PREVIOUS_RELEASE") else {
+        return;
+    };
+    let sandbox = Sandbox::new();
+    fs::write(sandbox.path("backup"), cut_off_backup().await).unwrap();
+    let mut restore = Command::new(old);
+    restore.args(["restore", "backup"]);
+    let report = output(restore.current_dir(sandbox.path(""))).unwrap();
+    assert!(report.contains("1 key"), "{report}");
+}
+
+#[tokio::test]
+async fn a_backup_is_not_marked_while_a_majority_runs() {
+    let sandbox = Sandbox::new();
+    let mut members = sandbox.listed("");
+    start_all(&mut members).await;
+    let load = async {
+        loop {
+            members[0].put("key", "value").await;
+        }
+    };
+    let back_up_all = async || {
+        for member in &members {
+            verified(&sandbox, member).await.unwrap();
+        }
+    };
+    tokio::select! {
+        () = load => {}
+        () = back_up_all() => {}
+    }
+
+    let leader = status(&members[0]).await.leader;
+    let alarm = AlarmRequest {
+        action: AlarmAction::Activate.into(),
+        member_id: leader,
+        alarm: AlarmType::Nospace.into(),
+    };
+    let mut client = MaintenanceClient::new(members[0].channel());
+    client.alarm(alarm).await.unwrap();
+    back_up_all().await;
+
+    // The members' ids count from 1. A silent leader is replaced only after an election timeout.
+    let leader = usize::try_from(leader).unwrap() - 1;
+    members[leader].signal("STOP");
+    let follower = &members[(leader + 1) % 3];
+    verified(&sandbox, follower).await.unwrap();
 }
 
 #[tokio::test]

@@ -14,10 +14,10 @@ use crate::proto::mvccpb;
 use crate::state::access::{self, Access};
 
 /// Writes all pages except the first ones, and returns what those must contain. The bytes depend
-/// only on the state.
+/// only on the arguments.
 pub(super) fn write_buckets(
     image: Image,
-    source_hash: u32,
+    source_note: &[u8],
     to: &mut dyn Write,
 ) -> io::Result<Meta> {
     let mut file = Writer::new(to);
@@ -48,7 +48,7 @@ pub(super) fn write_buckets(
         file.put(name.into(), value.into())?;
     }
     file.end_bucket(RECORDS_BUCKET)?;
-    file.put(SOURCE_HASH.into(), source_hash.to_le_bytes().into())?;
+    file.put(SOURCE_HASH.into(), source_note.into())?;
     file.end_bucket(SOURCE_HASH)?;
     for name in schema::ABOUT_MEMBERS {
         file.end_bucket(name)?;

@@ -38,7 +38,7 @@ use self::bolt::Database;
 use self::cluster::Hashing;
 pub use self::cluster::{InitialCluster, create_member, create_member_of};
 use self::import::Import;
-use crate::formats::{AUTH_RECORD, ETCD_BACKUPS_SINCE_VERSION, SOURCE_HASH};
+use crate::formats::{AUTH_RECORD, CUT_OFF_MARK, ETCD_BACKUPS_SINCE_VERSION, SOURCE_HASH};
 use crate::state::State;
 use crate::state::access::{self, hashes::Scheme};
 
@@ -93,6 +93,8 @@ pub enum HashCheck {
 pub(crate) struct Source {
     images: [Image; 2],
     history: History,
+    /// Whether the member could not make sure that it has every acknowledged write.
+    pub(crate) is_cut_off: bool,
 }
 
 impl Source {
@@ -100,6 +102,7 @@ impl Source {
         Ok(Source {
             images: [state.image()?, state.image()?],
             history: state.history(),
+            is_cut_off: false,
         })
     }
 }
@@ -107,7 +110,8 @@ impl Source {
 /// A backup that is ready to be written in one pass.
 pub(crate) struct Prepared {
     image: Image,
-    source_hash: u32,
+    /// The value of [`SOURCE_HASH`].
+    source_note: Vec<u8>,
     /// `None` for the stream format.
     meta: Option<bolt::Meta>,
 }
@@ -122,27 +126,31 @@ impl Prepared {
     ) -> io::Result<Self> {
         let [first, image] = source.images;
         let source_hash = source.history.hash_keys(&mut || measure.flush())?;
+        let mut source_note = source_hash.to_le_bytes().to_vec();
+        if source.is_cut_off {
+            source_note.extend(CUT_OFF_MARK);
+        }
         let meta = if cluster_version < ETCD_BACKUPS_SINCE_VERSION {
-            stream(first, Some(source_hash), measure)?;
+            stream(first, Some(&source_note), measure)?;
             None
         } else {
-            let meta = export::write_buckets(first, source_hash, measure)?;
+            let meta = export::write_buckets(first, &source_note, measure)?;
             meta.write(measure)?;
             Some(meta)
         };
         Ok(Prepared {
             image,
-            source_hash,
+            source_note,
             meta,
         })
     }
 
     pub(crate) fn write(self, to: &mut dyn Write) -> io::Result<()> {
         let Some(meta) = self.meta else {
-            return stream(self.image, Some(self.source_hash), to);
+            return stream(self.image, Some(&self.source_note), to);
         };
         meta.write(to)?;
-        if export::write_buckets(self.image, self.source_hash, to)? != meta {
+        if export::write_buckets(self.image, &self.source_note, to)? != meta {
             return Err(io::Error::other("two images of the same state differ"));
         }
         Ok(())
@@ -155,13 +163,13 @@ pub fn write(image: Image, to: &mut (impl Write + Seek)) -> io::Result<()> {
     stream(image, None, to)
 }
 
-fn stream(image: Image, source_hash: Option<u32>, to: &mut dyn Write) -> io::Result<()> {
+fn stream(image: Image, source_note: Option<&[u8]>, to: &mut dyn Write) -> io::Result<()> {
     let mut to = Counted { to, length: 0 };
     write_edited(image, hide_token_keys, &mut to)?;
     let length = to.length;
-    if let Some(hash) = source_hash {
+    if let Some(note) = source_note {
         to.write_all(SOURCE_HASH.as_bytes())?;
-        to.write_all(&hash.to_le_bytes())?;
+        to.write_all(note)?;
     }
     let zeros = (to.length + LENGTH).next_multiple_of(BLOCK) - LENGTH - to.length;
     io::copy(&mut io::repeat(0).take(zeros), &mut to)?;
@@ -270,18 +278,7 @@ pub fn open_with(path: &Path, check: HashCheck) -> io::Result<(impl BufRead + us
 /// # Errors
 /// Fails if the hashes differ, or if the file cannot be read.
 pub fn check_against_source(path: &Path, restored: u32) -> io::Result<()> {
-    let mut file = File::open(path)?;
-    let is_database = begins_as_database(&file)?;
-    let size = check_size_and_hash(&mut file, is_database, HashCheck::Skipped)?;
-    let recorded = if is_database {
-        import::source_hash(&mut Database::open(file, size)?)?
-    } else {
-        let (length, mut padding) = (state_length(&mut file, size)?, Vec::new());
-        file.seek(SeekFrom::Start(length))?;
-        file.take(BLOCK).read_to_end(&mut padding)?;
-        padding.strip_prefix(SOURCE_HASH.as_bytes()).map(Vec::from)
-    };
-    match recorded.and_then(|it| Some(u32::from_le_bytes(*it.first_chunk()?))) {
+    match source_note(path)?.and_then(|it| Some(u32::from_le_bytes(*it.first_chunk()?))) {
         Some(source) if source.max(1) != restored.max(1) => Err(invalid(format!(
             "the keys in the file have the hash {restored}, but those of the store that it came \
              from had {source}. Take a backup from another member, or pass --skip-hash-check to \
@@ -289,6 +286,28 @@ pub fn check_against_source(path: &Path, restored: u32) -> io::Result<()> {
         ))),
         _ => Ok(()),
     }
+}
+
+/// Whether a backup records that its member could reach no leader, so that it may lack acknowledged
+/// writes. A file of etcd or of an older program never does, and neither does an unreadable one.
+pub fn is_from_cut_off_member(path: &Path) -> bool {
+    let note = source_note(path).ok().flatten().unwrap_or_default();
+    note.get(size_of::<u32>()..)
+        .is_some_and(|rest| rest.starts_with(CUT_OFF_MARK))
+}
+
+/// Reads the value of [`SOURCE_HASH`]. In the stream format, padding follows it.
+fn source_note(path: &Path) -> io::Result<Option<Vec<u8>>> {
+    let mut file = File::open(path)?;
+    let is_database = begins_as_database(&file)?;
+    let size = check_size_and_hash(&mut file, is_database, HashCheck::Skipped)?;
+    if is_database {
+        return import::source_hash(&mut Database::open(file, size)?);
+    }
+    let (length, mut padding) = (state_length(&mut file, size)?, Vec::new());
+    file.seek(SeekFrom::Start(length))?;
+    file.take(BLOCK).read_to_end(&mut padding)?;
+    Ok(padding.strip_prefix(SOURCE_HASH.as_bytes()).map(Vec::from))
 }
 
 fn begins_as_database(file: &File) -> io::Result<bool> {

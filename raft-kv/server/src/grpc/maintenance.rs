@@ -267,7 +267,8 @@ impl Maintenance for MaintenanceService {
             io::Result::Ok((backup::Source::of(state)?, revision, locked_out))
         });
         let source = source.await.map_err(errors::from_node)?;
-        let (source, revision, locked_out) = source.map_err(|error| errors::from_io(&error))?;
+        let (mut source, revision, locked_out) = source.map_err(|error| errors::from_io(&error))?;
+        source.is_cut_off = is_local;
         // The image contains password hashes, and the permissions may have changed since the
         // request was accepted.
         member.recheck_auth()?;

@@ -8,7 +8,7 @@ use clap::ArgAction;
 use raft_kv_server::backup::{HashCheck, InitialCluster, Origin};
 use raft_node::address::{AddressError, host_and_port};
 
-use crate::backup::{self, Report, RestoreOptions};
+use crate::backup::{self, CLUSTER_BUMP, CUT_OFF, Report, RestoreOptions};
 
 #[derive(Debug, clap::Args)]
 pub(in crate::cli) struct BackupFile {
@@ -47,8 +47,8 @@ pub(in crate::cli) struct RestoreArgs {
     initial_advertise_peer_urls: Vec<String>,
 
     /// Add this to the revision and compact the history. 0 keeps both unchanged, and is the default
-    /// for a snapshot of etcd and for several members. Otherwise, the revision is by default
-    /// derived from the clock, so it does not go back if the clock is right
+    /// for a snapshot of etcd. Otherwise, the default is 10000000000 for several members, and a
+    /// single member derives its revision from the clock
     #[arg(long, value_name = "N")]
     bump_revision: Option<u64>,
 
@@ -112,7 +112,7 @@ impl BackupFile {
     }
 
     pub(super) fn verify(&self, scratch: &Path) -> io::Result<String> {
-        let report = backup::inspect(&self.file, self.hash_check(), scratch)?;
+        let report = backup::inspect(&self.file, self.hash_check(), scratch)?.complete()?;
         let verdict = if self.skip_hash_check {
             "readable"
         } else {
@@ -178,13 +178,18 @@ impl RestoreArgs {
                 "Clients that keep only 14 digits, such as APISIX, cannot use this revision.";
             lines.push(note.to_owned());
         }
-        if self.bump_revision.is_none()
-            && (report.origin == Origin::Etcd || report.cluster.is_some())
-        {
+        if self.bump_revision.is_none() && report.origin == Origin::Etcd {
             let note = "The revision is unchanged. If clients have seen later ones, restart them, \
                         or restore with --bump-revision.";
             lines.push(note.to_owned());
+        } else if self.bump_revision.is_none() && report.cluster.is_some() {
+            lines.push(format!(
+                "The revision was raised by {CLUSTER_BUMP}. If the cluster has already been \
+                 restored since this backup was taken, that is not enough: restart its clients, or \
+                 restore every host with a --bump-revision that exceeds all they have seen."
+            ));
         }
+        lines.extend(report.is_cut_off.then(|| format!("{CUT_OFF}.")));
         lines.extend(self.backup.warnings(report));
         lines.push(match report.cluster {
             Some(id) => format!(
