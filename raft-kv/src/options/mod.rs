@@ -141,6 +141,8 @@ impl Options {
             plan.max_cluster_version >= MEMBER_DIRECTORY_SINCE_VERSION;
         plan.token = self.member.token(&plan.settings.directory);
         plan.serve.has_peer_tls = addresses.has_peer_tls;
+        plan.serve.admits_any_peer =
+            !addresses.peers.plain.is_empty() || tls.gap(&peer_port(&plan.settings)).is_some();
         plan.is_in_place = addresses.is_in_place;
         plan.peers = addresses.peers;
         plan.force_new_cluster = self.force_new_cluster;

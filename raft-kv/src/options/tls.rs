@@ -314,7 +314,7 @@ impl TlsOptions {
     }
 
     /// Says why the TLS of a port keeps strangers out no better than plain text, if that is so.
-    fn gap(&self, port: &Port) -> Option<&'static str> {
+    pub(super) fn gap(&self, port: &Port) -> Option<&'static str> {
         match port {
             Port::Client if self.is_automatic(port) => Some("--auto-tls authenticates nobody"),
             Port::Peer(_) if self.is_automatic(port) => {

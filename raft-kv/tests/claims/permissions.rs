@@ -1,5 +1,7 @@
 //! Permissions hold across crashes and snapshots.
 
+mod joining;
+
 use raft_kv_server::proto::etcdserverpb::auth_client::AuthClient;
 use raft_kv_server::proto::etcdserverpb::kv_client::KvClient;
 use raft_kv_server::proto::etcdserverpb::{
@@ -140,7 +142,7 @@ async fn without_users_a_restarted_member_needs_no_quorum_for_local_reads() {
 }
 
 #[tokio::test]
-async fn joining_and_health_checks_need_no_token() {
+async fn an_added_member_and_health_checks_need_no_token() {
     let sandbox = Sandbox::new();
     let mut first = sandbox.plain("a", "");
     first.start().await;
@@ -152,6 +154,7 @@ async fn joining_and_health_checks_need_no_token() {
     );
 
     let mut second = sandbox.plain("b", &format!("--join {}", first.client));
+    joining::add(&first, &second, false).await;
     second.start().await;
     assert_eq!(read(&second, None).await, Err(Code::InvalidArgument));
     let token = log_in(&second, "root").await;

@@ -37,6 +37,9 @@ pub(crate) type Removed = dyn Fn() -> Option<Vec<String>> + Send + Sync;
 /// See [`Builder::planned_moves`](crate::Builder::planned_moves).
 pub(crate) type Moves = dyn Fn(&str) -> Option<String> + Send + Sync;
 
+/// See [`Builder::screen_unexpected`](crate::Builder::screen_unexpected).
+pub(crate) type Screen = dyn Fn(&str) -> Option<Result<(), String>> + Send + Sync;
+
 fn seat_file(directory: &Path) -> Result<PeerFile<RealDirectory>, StoreError> {
     let directory = RealDirectory::open(directory).map_err(StoreError::new)?;
     Ok(PeerFile::initial_members(directory))
@@ -88,6 +91,7 @@ pub(crate) struct Policy {
     pub(crate) charter: Option<Charter>,
     pub(crate) removed: Option<Arc<Removed>>,
     pub(crate) moves: Option<Arc<Moves>>,
+    pub(crate) screen: Option<Arc<Screen>>,
     /// The commit index when the node started.
     pub(crate) replay_to: Index,
 }

@@ -253,6 +253,28 @@ impl Membership {
         Ok(())
     }
 
+    /// Asks the application about a node whose address no member has or is about to have. Returns
+    /// the answer to a node that must stay out.
+    async fn screen(&self, request: &JoinRequest) -> Option<JoinAnswer> {
+        let (screen, address) = (self.policy.screen.as_ref()?, &request.member.address);
+        let shared = self.shared.borrow().clone();
+        // A member's move may not be in the log yet.
+        let has_moved_here = |(id, to): &(_, _)| to == address && shared.members.contains_key(id);
+        if shared.id_of(&request.member).is_some()
+            || request.id.is_some_and(|id| id <= shared.highest_id)
+            || self.addresses().await.iter().any(has_moved_here)
+        {
+            return None;
+        }
+        match self.view().await.zip(screen(address)) {
+            None => Some(JoinAnswer::Later("the member is starting".to_owned())),
+            Some((view, _)) if view.awaited.contains(address) => None,
+            Some((_, verdict)) if request.id.is_none() => verdict.err().map(JoinAnswer::Refused),
+            // This may be a member that this node has yet to hear of. A refusal would stop it.
+            Some((_, verdict)) => verdict.err().map(JoinAnswer::Later),
+        }
+    }
+
     fn planned_moves(&self) -> Vec<(NodeId, String)> {
         // The application's function must not run while the state is borrowed.
         let shared = self.shared.borrow().clone();
@@ -406,6 +428,11 @@ impl Host for Membership {
         others.extend(self.shared.borrow().admissions.reserved_at(address));
         let moves = self.planned_moves().into_iter();
         others.extend(moves.filter_map(|(id, to)| (to == *address).then_some(id)));
+        if others.is_empty()
+            && let Some(answer) = self.screen(&request).await
+        {
+            return answer;
+        }
         // A member also sends this request, to find out whether it was removed. It names its id.
         if request.id.is_none() && !others.is_empty() {
             let reachable = self.reachable().await;

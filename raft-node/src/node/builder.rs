@@ -10,7 +10,7 @@ use raft_kernel::NodeId;
 
 use crate::divergence::OnDivergence;
 use crate::machine::Machine;
-use crate::membership::admission::{Intent, Moves, Removed};
+use crate::membership::admission::{Intent, Moves, Removed, Screen};
 use crate::store::open::{Files, Stores};
 use crate::transport::{Preferences, Tcp, Transport, Versions};
 use crate::wal::WalSettings;
@@ -61,6 +61,7 @@ pub struct Builder<M, T = Tcp, S = Files> {
     allows_seats: bool,
     pub(super) removed: AssertUnwindSafe<Option<Arc<Removed>>>,
     pub(super) moves: AssertUnwindSafe<Option<Arc<Moves>>>,
+    pub(super) screen: AssertUnwindSafe<Option<Arc<Screen>>>,
     pub(super) replace: Option<NodeId>,
     pub(super) asks_for_vote: bool,
     pub(super) tick: Duration,
@@ -91,6 +92,7 @@ impl<M: Machine> Builder<M> {
             allows_seats: true,
             removed: AssertUnwindSafe(None),
             moves: AssertUnwindSafe(None),
+            screen: AssertUnwindSafe(None),
             replace: None,
             asks_for_vote: true,
             tick: Duration::from_millis(100),
@@ -151,6 +153,7 @@ impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
             allows_seats: self.allows_seats,
             removed: self.removed,
             moves: self.moves,
+            screen: self.screen,
             replace: self.replace,
             asks_for_vote: self.asks_for_vote,
             tick: self.tick,
@@ -279,6 +282,17 @@ impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
         moves: impl Fn(&str) -> Option<String> + Send + Sync + 'static,
     ) -> Self {
         self.moves = AssertUnwindSafe(Some(Arc::new(moves)));
+        self
+    }
+
+    /// Lets `screen` refuse, with a reason, a new node at an address where the cluster expects none.
+    /// It must not block. While it returns `None`, such a node waits.
+    #[doc(hidden)]
+    pub fn screen_unexpected(
+        mut self,
+        screen: impl Fn(&str) -> Option<Result<(), String>> + Send + Sync + 'static,
+    ) -> Self {
+        self.screen = AssertUnwindSafe(Some(Arc::new(screen)));
         self
     }
 

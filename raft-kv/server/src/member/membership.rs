@@ -3,7 +3,8 @@
 //! `MemberAdd` reserves a Raft id for an address, and the node that joins at that address gets the
 //! id. Until then the member is not a voter, so a wrong address cannot cause a loss of quorum. A
 //! member that was added as a learner waits for `MemberPromote`. Any other node becomes a voter by
-//! itself, and can also join without having been added, unless an operator has removed its address.
+//! itself, and can also join without having been added, unless an operator has removed its address or
+//! `check_joiner` refuses it.
 //!
 //! Older programs cannot read reservations. While a cluster may contain them, `MemberAdd` only puts
 //! a placeholder into the member list, called an *announced member*. The node that joins gets
@@ -24,6 +25,7 @@ use crate::limits::{MAX_ANNOUNCED, MAX_LEARNER_LAG, MAX_PEER_ADDRESS, MAX_REMOVE
 use crate::member::Member;
 use crate::proto::etcdserverpb as pb;
 use crate::state::Records;
+use crate::state::access::Access;
 
 /// The ids of announced members begin here, far above the ids of Raft nodes. So a request to remove
 /// an announced member never removes a node.
@@ -63,6 +65,23 @@ async fn publish(
 pub(crate) fn removed_addresses(records: &Records, cluster: u64) -> Vec<String> {
     let removed = decode_removed(records.get(REMOVED_RECORD), cluster);
     removed.into_iter().flat_map(|it| it.peer_ur_ls).collect()
+}
+
+/// Decides about a node that has no reserved id, and has shown no certificate. A member gets all
+/// data, so joining would get around the passwords.
+pub(crate) fn check_joiner(
+    access: &Access,
+    records: &Records,
+    address: &str,
+) -> Result<(), String> {
+    let mut announced = published(records).into_iter().flat_map(|it| it.peer_ur_ls);
+    if !access.enabled || announced.any(|url| address_of(&url) == address) {
+        return Ok(());
+    }
+    Err(format!(
+        "authentication is enabled, and no member was added at {address}. Run `etcdctl member add` \
+         as root with this member's peer URL, and start it again"
+    ))
 }
 
 /// Ignores a record that came with the backup of another cluster.

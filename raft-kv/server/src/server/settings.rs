@@ -131,6 +131,9 @@ pub struct ServeOptions {
     pub naming_acceptor: Option<NamingAcceptor>,
     /// Whether the node's transport uses TLS, so that its peer URL begins with `https`.
     pub has_peer_tls: bool,
+    /// Whether a stranger can connect to the peer port in spite of its TLS. With authentication, a
+    /// new member must then be added first, as it must without TLS.
+    pub admits_any_peer: bool,
     /// Key-value requests that take at least this long are logged.
     pub slow_request: Option<Duration>,
     /// The quota, and the interval between comparisons of hashes.

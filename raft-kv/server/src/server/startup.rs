@@ -20,6 +20,7 @@ use crate::limits::{DEFAULT_CACHE_BYTES, KEPT_ENTRIES, SAVED_BYTES, SEGMENT_BYTE
 use crate::member::compactor::compact;
 use crate::member::{ApiConfig, Member, membership};
 use crate::metrics::Metrics;
+use crate::state::access::SharedAccess;
 use crate::state::{Records, State};
 
 /// How long startup waits for the member's name to be published.
@@ -111,7 +112,8 @@ impl Startup {
         let cache_bytes = options.cache_bytes.unwrap_or(DEFAULT_CACHE_BYTES);
         let is_newest = options.restores_to_newest_format;
         let configure = |node| configure(with_caches(node, cache_bytes, is_nested, is_newest));
-        let member = start_member(&settings, options.api, configure).await?;
+        let checks_peers = options.has_peer_tls && !options.admits_any_peer;
+        let member = start_member(&settings, options.api, checks_peers, configure).await?;
         if options.has_peer_tls {
             member.set_peer_scheme("https");
         }
@@ -181,6 +183,7 @@ fn with_caches(
 async fn start_member<T: Transport>(
     settings: &Settings,
     api: ApiConfig,
+    checks_peers: bool,
     configure: impl FnOnce(Builder<State>) -> Builder<State, T>,
 ) -> Result<Member, StartError> {
     let is_new = !has_member(&settings.directory);
@@ -212,9 +215,18 @@ async fn start_member<T: Transport>(
         let (records, cluster) = source.get()?;
         membership::updated_address(&records.borrow(), *cluster, address)
     });
+    let users = Arc::new(OnceLock::<SharedAccess>::new());
+    if !checks_peers {
+        let (source, users) = (Arc::clone(&running), Arc::clone(&users));
+        node = node.screen_unexpected(move |address| {
+            let (access, records) = (users.get()?.get(), source.get()?.0.borrow());
+            Some(membership::check_joiner(&access, &records, address))
+        });
+    }
     let node = runtime::attach(configure(node).start()).await??;
     let member = async {
-        let records = node.read_stale(State::records).await?;
+        let (records, access) = node.read_stale(|it| (it.records(), it.access())).await?;
+        users.get_or_init(|| access);
         running.get_or_init(|| (records, node.cluster()));
         if is_new {
             node.joined().await?;

@@ -1,0 +1,138 @@
+//! Joining does not get around the passwords.
+
+use raft_kv_server::proto::etcdserverpb as pb;
+use raft_kv_server::proto::etcdserverpb::cluster_client::ClusterClient;
+
+use super::{enable, log_in, read, request};
+use crate::identity::wipe;
+use crate::support::{Member, Sandbox, start_all, until};
+
+/// Adds `new` as root, and returns its id.
+pub(super) async fn add(at: &Member, new: &Member, is_learner: bool) -> u64 {
+    let add = pb::MemberAddRequest {
+        peer_ur_ls: vec![format!("http://{}", new.peer)],
+        is_learner,
+    };
+    let add = request(add, Some(&log_in(at, "root").await));
+    let added = ClusterClient::new(at.channel()).member_add(add).await;
+    added.unwrap().into_inner().member.unwrap().id
+}
+
+async fn lock(member: &Member) {
+    member.put("secret", "1").await;
+    enable(member, &["root"]).await;
+}
+
+async fn is_refused(member: &mut Member) {
+    member.spawn();
+    assert!(!member.exited().await.success());
+    let refusal = member.logged("`etcdctl member add`").await;
+    assert!(refusal.contains(&member.peer), "{refusal}");
+}
+
+async fn joins(member: &mut Member) {
+    member.spawn();
+    until("a linearizable read", async || {
+        let page = member.probe("/readyz/linearizable_read").await.ok();
+        page.filter(|(status, _)| *status == 200)
+    })
+    .await;
+    let token = log_in(member, "root").await;
+    assert_eq!(read(member, Some(&token)).await, Ok(1));
+}
+
+#[tokio::test]
+async fn a_new_address_joins_only_after_member_add() {
+    // The oldest cluster version reserves no ids.
+    for options in ["", "--max-cluster-version 1"] {
+        let sandbox = Sandbox::new();
+        let mut first = sandbox.plain("a", options);
+        first.start().await;
+        lock(&first).await;
+        let mut second = sandbox.plain("b", &format!("--join {}", first.client));
+        is_refused(&mut second).await;
+        add(&first, &second, false).await;
+        joins(&mut second).await;
+    }
+}
+
+#[tokio::test]
+async fn a_member_that_missed_the_enabling_of_authentication_admits_nobody() {
+    let sandbox = Sandbox::new();
+    let mut members = sandbox.listed("");
+    start_all(&mut members).await;
+    members[2].stop().await;
+    lock(&members[0]).await;
+    members[2].spawn();
+    let mut new = sandbox.plain("x", "--initial-cluster-state existing");
+    let list = format!("--initial-cluster x={},c={}", new.peer, members[2].peer);
+    new.add_options(&list);
+    is_refused(&mut new).await;
+}
+
+#[tokio::test]
+async fn members_start_late_and_are_replaced_but_do_not_return_after_their_removal() {
+    let sandbox = Sandbox::new();
+    let [mut a, mut b, mut c] = sandbox.listed("");
+    b.spawn();
+    a.start().await;
+    lock(&a).await;
+    joins(&mut c).await;
+    a.tolerates(1.0).await;
+    c.kill();
+    wipe(&sandbox, "c");
+    joins(&mut c).await;
+    c.tolerates(1.0).await;
+
+    let remove = pb::MemberRemoveRequest { id: 4 };
+    let remove = request(remove, Some(&log_in(&a, "root").await));
+    let mut cluster = ClusterClient::new(a.channel());
+    cluster.member_remove(remove).await.unwrap();
+    c.exited().await;
+    wipe(&sandbox, "c");
+    // The others still have this address in their lists.
+    let (options, _) = c.options.split_once("--initial-cluster").unwrap();
+    c.options = format!("{options} --join {}", a.client);
+    is_refused(&mut c).await;
+}
+
+#[tokio::test]
+async fn a_learner_is_replaced_at_its_address_and_at_an_updated_one() {
+    let sandbox = Sandbox::new();
+    let mut first = sandbox.plain("a", "");
+    first.start().await;
+    lock(&first).await;
+    let join = format!("--join {}", first.client);
+    let mut learner = sandbox.plain("b", &join);
+    add(&first, &learner, true).await;
+    joins(&mut learner).await;
+    learner.kill();
+    wipe(&sandbox, "b");
+    joins(&mut learner).await;
+    learner.kill();
+
+    let mut moved = sandbox.plain("c", &join);
+    let update = pb::MemberUpdateRequest {
+        id: 3,
+        peer_ur_ls: vec![format!("http://{}", moved.peer)],
+    };
+    let update = request(update, Some(&log_in(&first, "root").await));
+    let mut cluster = ClusterClient::new(first.channel());
+    cluster.member_update(update).await.unwrap();
+    joins(&mut moved).await;
+}
+
+#[tokio::test]
+async fn only_a_certificate_that_is_checked_stands_in_for_member_add() {
+    let sandbox = Sandbox::new();
+    let first = sandbox.member("a", "").await;
+    lock(&first).await;
+    let join = format!("--join https://{}", first.client);
+    sandbox.member("b", &join).await;
+
+    let mut first = sandbox.plain("c", "--peer-auto-tls");
+    first.start().await;
+    lock(&first).await;
+    let join = format!("--peer-auto-tls --join {}", first.client);
+    is_refused(&mut sandbox.plain("d", &join)).await;
+}
