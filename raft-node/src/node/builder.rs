@@ -285,7 +285,7 @@ impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
         self
     }
 
-    /// Lets `screen` refuse, with a reason, a new node at an address where the cluster expects none.
+    /// Lets `screen` refuse, with a reason, a new node whose address the cluster does not expect.
     /// It must not block. While it returns `None`, such a node waits.
     #[doc(hidden)]
     pub fn screen_unexpected(

@@ -3,8 +3,8 @@
 //! `MemberAdd` reserves a Raft id for an address, and the node that joins at that address gets the
 //! id. Until then the member is not a voter, so a wrong address cannot cause a loss of quorum. A
 //! member that was added as a learner waits for `MemberPromote`. Any other node becomes a voter by
-//! itself, and can also join without having been added, unless an operator has removed its address or
-//! `check_joiner` refuses it.
+//! itself, and can also join without having been added, unless an operator has removed its address
+//! or `check_joiner` refuses it.
 //!
 //! Older programs cannot read reservations. While a cluster may contain them, `MemberAdd` only puts
 //! a placeholder into the member list, called an *announced member*. The node that joins gets

@@ -136,3 +136,23 @@ async fn only_a_certificate_that_is_checked_stands_in_for_member_add() {
     let join = format!("--peer-auto-tls --join {}", first.client);
     is_refused(&mut sandbox.plain("d", &join)).await;
 }
+
+#[tokio::test]
+async fn discovery_needs_member_add_only_for_a_new_address() {
+    let sandbox = Sandbox::new();
+    let mut first = sandbox.plain("a", "");
+    let discover = format!("--discover {}", first.peer);
+    first.add_options(&discover);
+    first.spawn();
+    first.logged("no cluster found yet").await;
+    sandbox.run(&format!("init {discover}")).unwrap();
+    until("a read", async || first.all_at(0).await.ok()).await;
+    lock(&first).await;
+    let mut second = sandbox.plain("b", &discover);
+    is_refused(&mut second).await;
+    add(&first, &second, false).await;
+    joins(&mut second).await;
+    second.kill();
+    wipe(&sandbox, "b");
+    joins(&mut second).await;
+}
