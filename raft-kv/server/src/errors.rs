@@ -58,6 +58,18 @@ pub fn stream_needs_token() -> Status {
     Status::unavailable("etcdserver: authentication was enabled")
 }
 
+/// No watch of a stream is permitted any longer. After `UNAVAILABLE`, clients log in again and
+/// resume their watches, so each is refused with its own reason.
+pub(crate) fn watches_revoked() -> Status {
+    Status::unavailable("etcdserver: the user may no longer watch these keys")
+}
+
+/// Why a watch ends. Clients expect the text that Go's gRPC library produces for a status.
+pub(crate) fn cancel_reason(status: &Status) -> String {
+    let (code, message) = (status.code(), status.message());
+    format!("rpc error: code = {code:?} desc = {message}")
+}
+
 /// The store refused a request.
 pub fn from_store(error: api::Error) -> Status {
     match error {

@@ -1,6 +1,7 @@
 //! Permissions hold across crashes and snapshots.
 
 mod joining;
+mod watches;
 
 use raft_kv_server::proto::etcdserverpb::auth_client::AuthClient;
 use raft_kv_server::proto::etcdserverpb::kv_client::KvClient;

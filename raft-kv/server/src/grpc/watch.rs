@@ -4,6 +4,7 @@
 mod tests;
 
 use std::collections::{HashMap, HashSet};
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -14,6 +15,7 @@ use tokio::time::{Instant, MissedTickBehavior};
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Request, Response, Status, Streaming};
 
+use super::auth::Watcher;
 use crate::errors;
 use crate::limit_log;
 use crate::limits::SMALL_ANSWER;
@@ -23,6 +25,7 @@ use crate::proto::etcdserverpb::watch_request::RequestUnion;
 use crate::proto::etcdserverpb::watch_server::Watch;
 use crate::proto::etcdserverpb::{WatchCreateRequest, WatchRequest, WatchResponse};
 use crate::proto::mvccpb;
+use crate::state::access::Access;
 use crate::watch::{Full, Hub, Limits, News, Subscription, WatchId};
 
 /// The minimum interval between the progress notifications of a watch.
@@ -85,6 +88,8 @@ impl Watch for WatchService {
             events: self.hub.subscribe(),
             answers: answers.clone(),
             options: HashMap::new(),
+            watcher: request.extensions().get().cloned().unwrap_or_default(),
+            checked: Weak::new(),
             next_id: 0,
             is_progress_requested: false,
         };
@@ -125,6 +130,9 @@ struct Client {
     events: Subscription,
     answers: mpsc::Sender<Result<WatchResponse, Status>>,
     options: HashMap<WatchId, Options>,
+    watcher: Watcher,
+    /// The users and roles under which all watches were last checked.
+    checked: Weak<Access>,
     /// The first id to try when the client does not choose one.
     next_id: WatchId,
     is_progress_requested: bool,
@@ -133,6 +141,7 @@ struct Client {
 /// The options of a watch.
 #[allow(clippy::struct_excessive_bools)] // These are the fields of the request.
 struct Options {
+    keys: Keys,
     puts: bool,
     deletes: bool,
     prev_kv: bool,
@@ -193,6 +202,7 @@ impl Client {
         checks.set_missed_tick_behavior(MissedTickBehavior::Delay);
         // The client may close its request stream and still keep receiving answers.
         let mut has_requests = true;
+        let mut records = self.member.watch_records();
         loop {
             tokio::select! {
                 () = self.answers.closed() => return Err(End::Closed),
@@ -204,8 +214,12 @@ impl Client {
                 }
                 news = self.events.next() => {
                     let news = news.map_err(|error| End::Failed(errors::from_io(&error)))?;
+                    // A member publishes permissions no later than keys, so this check uses
+                    // permissions that are at least as new as the events.
+                    self.follow_permissions().await?;
                     self.tell(news).await?;
                 }
+                Ok(()) = records.changed() => self.follow_permissions().await?,
                 _ = checks.tick() => self.check_progress(),
             }
         }
@@ -225,11 +239,51 @@ impl Client {
         Ok(())
     }
 
+    /// Checks all watches again if the users or roles have changed.
+    async fn follow_permissions(&mut self) -> Result<(), End> {
+        let access = Arc::downgrade(&self.member.access());
+        if self.checked.ptr_eq(&access) {
+            return Ok(());
+        }
+        self.checked = access;
+        self.end_forbidden(self.options.keys().copied().collect())
+            .await
+    }
+
+    /// Ends those of `watches` that the user may no longer read. The stream ends only with its last
+    /// watch, because Python's clients would not resume the others.
+    async fn end_forbidden(&mut self, watches: Vec<WatchId>) -> Result<(), End> {
+        let access = self.member.access();
+        let refusal = |id| {
+            let checked = self.watcher.check(&access, &self.options.get(&id)?.keys);
+            Some((id, checked.err()?))
+        };
+        let forbidden: Vec<_> = watches.into_iter().filter_map(refusal).collect();
+        if !forbidden.is_empty() && forbidden.len() == self.options.len() {
+            return Err(End::Failed(errors::watches_revoked()));
+        }
+        for (watch_id, status) in forbidden {
+            self.events.cancel(watch_id);
+            self.options.remove(&watch_id);
+            let answer = WatchResponse {
+                watch_id,
+                canceled: true,
+                cancel_reason: errors::cancel_reason(&status),
+                // Without this, Python's clients ignore the answer, and wait for events forever.
+                compact_revision: self.events.newest(),
+                ..WatchResponse::default()
+            };
+            self.send(0, answer).await?;
+        }
+        Ok(())
+    }
+
     async fn request(&mut self, request: WatchRequest) -> Result<(), End> {
         match request.request_union {
             Some(RequestUnion::CreateRequest(create)) => {
                 let newest = self.events.newest();
                 let created = self.create(&create, newest);
+                let new = created.iter().copied().collect();
                 let answer = WatchResponse {
                     watch_id: *created.as_ref().unwrap_or(&NO_WATCH),
                     created: true,
@@ -237,7 +291,9 @@ impl Client {
                     cancel_reason: created.err().map(|why| why.to_string()).unwrap_or_default(),
                     ..WatchResponse::default()
                 };
-                self.send(newest, answer).await
+                self.send(newest, answer).await?;
+                // Permissions may have changed since the guard passed the request on.
+                self.end_forbidden(new).await
             }
             Some(RequestUnion::CancelRequest(cancel)) => {
                 if !self.events.cancel(cancel.watch_id) {
@@ -286,9 +342,9 @@ impl Client {
         };
         let keys = Keys { key, end };
         let watched = if create.prev_kv {
-            self.events.watch(id, keys, next)
+            self.events.watch(id, keys.clone(), next)
         } else {
-            self.events.watch_bare(id, keys, next)
+            self.events.watch_bare(id, keys.clone(), next)
         };
         if let Err(full) = watched {
             let remedy = "Look for a client that does not cancel its watches";
@@ -297,6 +353,7 @@ impl Client {
         }
         let filters: Vec<_> = create.filters().collect();
         let options = Options {
+            keys,
             puts: !filters.contains(&FilterType::Noput),
             deletes: !filters.contains(&FilterType::Nodelete),
             prev_kv: create.prev_kv,

@@ -30,6 +30,7 @@ pub use credentials::CertificateName;
 use credentials::Credentials;
 pub use guard::Guard;
 pub use service::AuthService;
+pub(crate) use watch::Watcher;
 
 use crate::errors;
 use crate::member::Member;

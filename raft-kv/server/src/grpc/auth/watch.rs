@@ -1,17 +1,18 @@
 //! Checks each watch before its request reaches the service.
 //!
-//! As in etcd, a watch that was permitted continues when its user's permissions change. But a
-//! stream ends when authentication is enabled, because its watches were never checked.
+//! When permissions change, the service checks its watches again with the stream's [`Watcher`]. The
+//! whole stream ends when authentication is enabled, because its watches were never checked.
 
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, PoisonError};
 
+use raft_kv_store::api::Keys;
 use tokio::sync::mpsc;
 use tokio_stream::StreamExt;
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Request, Response, Status, Streaming, async_trait};
 
 use super::stream::while_permitted;
-use super::{Access, Auth, Credentials, Guard, Use};
+use super::{Access, Auth, Caller, Credentials, Guard, Use};
 use crate::errors;
 use crate::grpc::framing::{self, BoxStream, with_next_body};
 use crate::proto::etcdserverpb::watch_request::RequestUnion;
@@ -40,11 +41,14 @@ impl<S: Watch> Watch for Guard<S> {
             Some(key) if Some(key) != opened_with => Err(errors::stream_needs_token()),
             _ => Ok(()),
         });
-        let (metadata, extensions, requests) = request.into_parts();
+        let (metadata, mut extensions, requests) = request.into_parts();
+        let watcher = Watcher::default();
+        extensions.insert(watcher.clone());
         let (refuse, refusals) = mpsc::channel(REFUSALS);
         let gate = Gate {
             auth: self.auth.clone(),
             credentials,
+            watcher,
             refuse,
         };
         let allowed = requests.then(move |request| {
@@ -61,11 +65,35 @@ impl<S: Watch> Watch for Guard<S> {
     }
 }
 
+/// The user of a stream, once it has been granted a watch.
+#[derive(Clone, Default)]
+pub(crate) struct Watcher(Arc<Mutex<Option<(Caller, Credentials)>>>);
+
+impl Watcher {
+    /// Fails if the user may not read `keys` under `access`. A watch outlives its token's expiry.
+    pub(crate) fn check(&self, access: &Arc<Access>, keys: &Keys) -> Result<(), Status> {
+        let mut user = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let Some((caller, credentials)) = &mut *user else {
+            return Ok(());
+        };
+        if !Arc::ptr_eq(access, &caller.access) {
+            let access = Arc::clone(access);
+            *caller = match credentials {
+                // A new password does not concern a certificate.
+                Credentials::Certificate(name) => Caller::with_name(access, name.as_str())?,
+                _ => caller.under(access)?,
+            };
+        }
+        caller.may(Use::Read, &keys.key, &keys.end)
+    }
+}
+
 /// Checks the requests of a client before they reach the service.
 #[derive(Clone)]
 struct Gate {
     auth: Auth,
     credentials: Credentials,
+    watcher: Watcher,
     refuse: mpsc::Sender<WatchResponse>,
 }
 
@@ -86,12 +114,7 @@ impl Gate {
             watch_id: -1,
             created: true,
             canceled: true,
-            // Clients expect the text that Go's gRPC library produces for a status.
-            cancel_reason: format!(
-                "rpc error: code = {:?} desc = {}",
-                status.code(),
-                status.message()
-            ),
+            cancel_reason: errors::cancel_reason(&status),
             ..WatchResponse::default()
         };
         let sent = self.refuse.send(refusal).await;
@@ -107,6 +130,9 @@ impl Gate {
             &create.key[..]
         };
         let caller = self.auth.known_caller(&self.credentials)?;
-        caller.may(Use::Read, key, &create.range_end)
+        caller.may(Use::Read, key, &create.range_end)?;
+        let user = self.watcher.0.lock();
+        *user.unwrap_or_else(PoisonError::into_inner) = Some((caller, self.credentials.clone()));
+        Ok(())
     }
 }
