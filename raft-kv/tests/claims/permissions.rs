@@ -1,6 +1,7 @@
 //! Permissions hold across crashes and snapshots.
 
 mod joining;
+mod pages;
 mod watches;
 
 use raft_kv_server::proto::etcdserverpb::auth_client::AuthClient;

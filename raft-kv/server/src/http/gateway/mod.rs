@@ -12,7 +12,7 @@ use std::convert::Infallible;
 use std::sync::Arc;
 
 use axum::body::{Body, Bytes};
-use axum::http::header::{AUTHORIZATION, CONTENT_TYPE};
+use axum::http::header::{AUTHORIZATION, CONTENT_TYPE, HOST, ORIGIN};
 use axum::http::request::Parts;
 use axum::http::{HeaderMap, HeaderName, Request, Response, StatusCode};
 use prost_reflect::{DynamicMessage, MessageDescriptor, MethodDescriptor};
@@ -77,6 +77,10 @@ impl Gateway {
         request: Request<Body>,
     ) -> Result<Response<Body>, Status> {
         let (head, body) = request.into_parts();
+        if is_cross_origin(&head.headers) {
+            let why = "a web page of another origin may not call the API";
+            return Err(Status::permission_denied(why));
+        }
         let (input, limit) = (method.input(), self.calls.config().max_json_message());
         let mut answers = if method.is_client_streaming() {
             let requests = requests(input, body, limit).await?;
@@ -120,6 +124,21 @@ impl Gateway {
         let (body, unread) = (response.into_body(), Bytes::new());
         Ok(Answers { body, unread })
     }
+}
+
+/// Whether a browser has sent the request for a page of another origin. Any page can post plain
+/// text without a preflight, so it is not enough to withhold the CORS headers.
+fn is_cross_origin(headers: &HeaderMap) -> bool {
+    if let Some(site) = headers.get("sec-fetch-site") {
+        return site != "same-origin" && site != "none";
+    }
+    // Browsers omit that header over plain HTTP to another machine. They then use HTTP/1.1.
+    headers.get(ORIGIN).is_some_and(|origin| {
+        let page = origin.to_str().ok().and_then(|it| it.split_once("://"));
+        let host = headers.get(HOST).and_then(|it| it.to_str().ok());
+        page.zip(host)
+            .is_none_or(|((_, page), host)| !page.eq_ignore_ascii_case(host))
+    })
 }
 
 /// The gRPC metadata that these headers stand for: the token, and each `Grpc-Metadata-KEY`.
