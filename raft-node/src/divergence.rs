@@ -14,8 +14,8 @@
 //! is added to the log. If the states differ, each of these members logs an error (on standard error
 //! if the program has no subscriber for `tracing`), counts it in
 //! [`Counters::divergences`](crate::Counters::divergences), and returns it from
-//! [`Node::divergence`](crate::Node::divergence). It keeps running, unless you choose
-//! [`OnDivergence::Stop`].
+//! [`Node::divergence`](crate::Node::divergence). By default, a member that is outvoted also
+//! [refuses](OnDivergence::Refuse) commands and linearizable reads.
 //!
 //! ```no_run
 //! # async fn watch<M: raft_node::Machine>(node: raft_node::Node<M>) {
@@ -74,7 +74,7 @@
 //! hashed. So a large state is compared less often, and hashing takes about 1% of the time at most.
 //! An idle member reuses its last hash, and the only member of a cluster computes none.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::ops::RangeInclusive;
 
@@ -88,8 +88,7 @@ use crate::digest::Digest;
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum OnDivergence {
-    /// Reports the divergence, and keeps running.
-    #[default]
+    /// Reports the divergence, and keeps serving, even from a wrong state.
     Report,
     /// Also stops with [`StopKind::Diverged`](crate::StopKind::Diverged) if at least half of the
     /// voters have a different state than this node. So a majority that agrees keeps running, and
@@ -97,6 +96,13 @@ pub enum OnDivergence {
     Stop,
     /// Takes no part in comparisons, and starts none as the leader.
     Ignore,
+    /// Reports the divergence. While at least half of the voters are known to have a different
+    /// state, commands and linearizable reads on this node fail with
+    /// [`Reason::Diverged`](crate::Reason::Diverged). Calls that wait for such a read, such as
+    /// [`wait_for`](crate::Node::wait_for), keep waiting. The node still votes, and allows stale
+    /// reads, backups and changes of the membership.
+    #[default]
+    Refuse,
 }
 
 /// Members have different states after the same entry. Its text also names causes and cures.
@@ -177,8 +183,12 @@ impl Comparison {
     pub(crate) fn outvotes(&self, id: NodeId, voters: &[NodeId]) -> bool {
         let others = self.groups.iter().filter(|group| !group.contains(&id));
         let against = others.flatten().filter(|it| voters.contains(it)).count();
-        against > 0 && 2 * against >= voters.len()
+        is_half_of(against, voters)
     }
+}
+
+fn is_half_of(count: usize, voters: &[NodeId]) -> bool {
+    count > 0 && 2 * count >= voters.len()
 }
 
 /// What a node has learned from comparisons since it started.
@@ -186,10 +196,31 @@ impl Comparison {
 pub(crate) struct Findings {
     /// The last entry at which each member took part in a comparison without a difference.
     agreed: BTreeMap<NodeId, Index>,
+    /// The members that differed from this node when they were last compared with it. The latest
+    /// comparison alone would not do, because it leaves out a member that is down or slow.
+    differing: BTreeSet<NodeId>,
     pub(crate) divergence: Option<Divergence>,
 }
 
 impl Findings {
+    /// The divergence, if at least half of the voters are known to differ from this node.
+    pub(crate) fn outvoted(&self, voters: &[NodeId]) -> Option<&Divergence> {
+        let divergence = self.divergence.as_ref()?;
+        let against = voters.iter().filter(|it| self.differing.contains(it));
+        is_half_of(against.count(), voters).then_some(divergence)
+    }
+
+    /// Notes who differs from this node, whose id is `own`.
+    pub(crate) fn note_sides(&mut self, comparison: &Comparison, own: NodeId) {
+        for group in &comparison.groups {
+            if group.contains(&own) {
+                self.differing.retain(|id| !group.contains(id));
+            } else {
+                self.differing.extend(group);
+            }
+        }
+    }
+
     /// Forgets former members, and a divergence that does not divide the remaining ones.
     pub(crate) fn retain(&mut self, is_member: impl Fn(&NodeId) -> bool) {
         self.agreed.retain(|id, _| is_member(id));
@@ -261,6 +292,21 @@ mod tests {
         assert!(findings.record(at(14, &[&[1], &[3]]), |_| true).is_some());
         findings.retain(|id| *id != 3);
         assert_eq!(findings.divergence, None);
+    }
+
+    #[test]
+    fn a_node_stays_outvoted_until_enough_voters_agree_with_it_or_leave() {
+        let mut findings = Findings::default();
+        let mut is_outvoted_after = |groups, voters: &[NodeId]| {
+            findings.note_sides(&at(1, groups), 1);
+            findings.record(at(1, groups), |_| true);
+            findings.outvoted(voters).is_some()
+        };
+        assert!(!is_outvoted_after(&[&[1], &[2]], &[1, 2, 3]));
+        assert!(is_outvoted_after(&[&[2, 3], &[1]], &[1, 2, 3]));
+        assert!(is_outvoted_after(&[&[1], &[2]], &[1, 2, 3]));
+        assert!(!is_outvoted_after(&[&[1], &[2]], &[1, 2, 4]));
+        assert!(!is_outvoted_after(&[&[1, 2], &[3]], &[1, 2, 3]));
     }
 
     #[test]

@@ -53,6 +53,9 @@ pub enum Reason {
     Impossible(String),
     /// The node has stopped. The field says why.
     Stopped(String),
+    /// At least half of the voters have a [different state](crate::divergence) than this node, so
+    /// its answer could be wrong. Another member may still answer. The field names the cure.
+    Diverged(String),
 }
 
 impl fmt::Display for Reason {
@@ -86,6 +89,7 @@ impl fmt::Display for Reason {
             ),
             Reason::Impossible(why) => f.write_str(why),
             Reason::Stopped(why) => write!(f, "the node has stopped: {why}"),
+            Reason::Diverged(why) => write!(f, "this node's state is outvoted: {why}"),
         }
     }
 }

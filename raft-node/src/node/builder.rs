@@ -383,7 +383,7 @@ impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
     }
 
     /// Sets what the node does if the members' states [diverge](crate::divergence). By default, it
-    /// reports that and keeps running.
+    /// reports that, and [refuses](OnDivergence::Refuse) to answer while it is outvoted.
     pub fn on_divergence(mut self, response: OnDivergence) -> Self {
         self.on_divergence = response;
         self
