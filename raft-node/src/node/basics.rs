@@ -75,7 +75,8 @@ impl<M: Machine> Node<M> {
     /// meanwhile.
     ///
     /// # Errors
-    /// [`Error::NotDone`] if, for example, no majority confirms the read in time. It is safe to retry.
+    /// [`Error::NotDone`] if, for example, no majority confirms the read in time, or if this node's
+    /// state is [outvoted](crate::divergence). It is safe to retry.
     ///
     /// # Panics
     /// If the closure panics, the panic continues in the caller, and the node keeps running. This

@@ -7,7 +7,7 @@ use harness::{TIMEOUT, poll};
 use raft_node::divergence::OnDivergence;
 use raft_node::once::{Keyed, Once};
 use raft_node::testing::{NodeFailed, SteppedCluster};
-use raft_node::{Node, StateMachine, StopKind};
+use raft_node::{Error, Node, Reason, StateMachine, StopKind};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use tokio::time::timeout;
@@ -274,7 +274,11 @@ impl<const PRICE: u32> StateMachine for Till<PRICE> {
 
 #[tokio::test]
 async fn a_rollback_heals_a_node_that_knew_of_its_divergence() {
-    for response in [OnDivergence::Report, OnDivergence::Stop] {
+    for response in [
+        OnDivergence::Refuse,
+        OnDivergence::Report,
+        OnDivergence::Stop,
+    ] {
         let site = Site::new();
         let one = start::<Till<1>>(&site, "one", response).await;
         let _two = start::<Till<1>>(&site, "two", response).await;
@@ -285,4 +289,49 @@ async fn a_rollback_heals_a_node_that_knew_of_its_divergence() {
         let healed = start::<Till<1>>(&site, "canary", response).await;
         assert_eq!(healed.read(|till| till.takings).await, Ok(1));
     }
+}
+
+#[tokio::test]
+async fn by_default_an_outvoted_node_refuses_to_answer_but_votes_and_can_be_backed_up() {
+    let (site, default) = (Site::new(), OnDivergence::default());
+    let one = start::<Till<1>>(&site, "one", default).await;
+    let two = start::<Till<1>>(&site, "two", default).await;
+    let odd = start::<Till<2>>(&site, "odd", default).await;
+    until(&odd, |status| status.voters.len() == 3).await;
+    one.propose(()).await.unwrap();
+    let is_outvoted = async || odd.divergence().filter(|it| it.groups[0].len() == 2);
+    poll::until("a comparison of all three", is_outvoted).await;
+    let refuses = async || {
+        let read = odd.read(|_| ()).await;
+        for result in [read, odd.catch_up().await, odd.propose(()).await] {
+            let Err(Error::NotDone(why @ Reason::Diverged(_))) = result else {
+                panic!("{result:?}");
+            };
+            assert!(why.to_string().contains("roll it back"), "{why}");
+        }
+    };
+    refuses().await;
+    assert_eq!(odd.read_stale(|till| till.takings).await, Ok(2));
+    odd.backup(site.directory("backup")).await.unwrap();
+
+    // Now no majority lacks the odd node, and no comparison shows that it is outvoted.
+    one.stop().await;
+    let read = poll::eventually(async || two.read(|till| till.takings).await).await;
+    assert_eq!(read, 1);
+    two.propose(()).await.unwrap();
+    compared(&odd).await;
+    refuses().await;
+}
+
+#[tokio::test]
+async fn a_node_answers_again_once_those_that_differ_are_removed() {
+    let (site, default) = (Site::new(), OnDivergence::default());
+    let one = start::<Till<1>>(&site, "one", default).await;
+    let two = start::<Till<2>>(&site, "two", default).await;
+    until(&one, |status| status.voters.len() == 2).await;
+    one.propose(()).await.unwrap();
+    timeout(TIMEOUT, one.diverged()).await.unwrap().unwrap();
+    assert!(one.propose(()).await.is_err());
+    poll::eventually(async || one.remove(two.id()).await).await;
+    assert_eq!(one.read(|till| till.takings).await, Ok(1));
 }
