@@ -156,12 +156,12 @@
 //!
 //! # Opening refused data
 //!
-//! If a committed value comes back changed, such as a rounded number or a time in another zone, the
-//! node warns once and goes on. Its next snapshot has the changed value.
+//! If a committed value comes back changed, such as a time in another zone, the node warns once and
+//! goes on. Its next snapshot has the changed value.
 //!
-//! A node does not start, or stops, if its types would lose a stored field or variant, or take the
-//! elements of a list for fields. To read such data anyway, copy the directory, and add this line
-//! to your state machine:
+//! A node does not start, or stops, if its types would lose a stored field or variant, round a
+//! number to fit a float, or take the elements of a list for fields. To read such data anyway, copy
+//! the directory, and add this line to your state machine:
 //!
 //! ```
 //! const IS_LENIENT: bool = true;

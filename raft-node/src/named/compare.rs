@@ -99,6 +99,11 @@ fn changed(field: &str) -> Error {
     }
 }
 
+/// Whether a number was read as a kind with less [precision](Token::precision).
+fn is_narrowed(written: Option<u8>, read: Option<u8>) -> bool {
+    read.is_some() && read < written
+}
+
 impl Comparison<'_> {
     fn is_decoded(&self) -> bool {
         matches!(self, Comparison::Decoded { .. })
@@ -204,6 +209,7 @@ impl Comparison<'_> {
                 self.elements(first, second, field)
             }
             (one, other) if one == other || self.meaning(first) == self.meaning(second) => Ok(()),
+            (one, other) if is_narrowed(one.precision(), other.precision()) => Err(changed(field)),
             _ => self.differ(field),
         }
     }

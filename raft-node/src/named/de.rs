@@ -266,7 +266,7 @@ impl<'a> Decoder<'a> {
             token,
             Token::F64(_) | Token::Unsigned(_) | Token::Negative(_)
         );
-        if may_round && self.check == Check::Values && !token.exact_float().is_some_and(fits) {
+        if may_round && !self.is_lenient() && !token.exact_float().is_some_and(fits) {
             return Err(Error::new("a number would be rounded"));
         }
         self.visit(token, None, to)

@@ -61,6 +61,16 @@ impl Token<'_> {
         matches!(self, Token::Some | Seq | Map | Struct | Variant(_))
     }
 
+    /// Ranks the kinds of numbers. Serde rounds a number to read it as a kind of a lower rank.
+    pub(super) fn precision(self) -> Option<u8> {
+        match self {
+            Token::F32(_) => Some(0),
+            Token::F64(_) => Some(1),
+            Token::Unsigned(_) | Token::Negative(_) => Some(2),
+            _ => None,
+        }
+    }
+
     /// The number, if an `f64` holds it exactly.
     #[expect(
         clippy::cast_precision_loss,

@@ -50,7 +50,8 @@ pub(crate) use value::{check_command_depth, is_equal};
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Check {
     Nothing,
-    /// Every field and variant. This is for committed data, where a refusal stops the node.
+    /// Every field and variant, and the precision of numbers. This is for committed data, where a
+    /// refusal stops the node.
     Names,
     /// The values too. This is for a new command, where a refusal costs only that command.
     Values,

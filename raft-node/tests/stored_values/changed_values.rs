@@ -68,6 +68,20 @@ fn a_time_may_come_back_in_another_zone() -> Outcome {
 }
 
 #[test]
+fn a_number_under_a_tag_is_not_rounded_either() -> Outcome {
+    use crate::note::Single;
+    let slot = |at| Slot { at, room: 1 };
+    for (at, fits) in [(16_777_216_u32, true), (16_777_217, false)] {
+        let all = [slot(at)].into();
+        for event in [Event::<u8, _>::Book(slot(at)), Event::Set { all }] {
+            let read = restore::<Event<u8, Slot<Single>>>(&store(vec![event])?);
+            assert_eq!(read.is_ok(), fits, "{read:?}");
+        }
+    }
+    Ok(())
+}
+
+#[test]
 fn a_changed_value_does_not_hide_a_lost_field_or_variant() -> Outcome {
     #[derive(Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
     struct NoRoom {

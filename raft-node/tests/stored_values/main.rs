@@ -15,7 +15,7 @@ use std::fmt::Debug;
 use std::panic::{RefUnwindSafe, catch_unwind};
 
 use generate::{Generate, Source};
-use note::{CHANGE, CHANGES, Change, Note};
+use note::{CHANGE, CHANGES, Note};
 use raft_node::testing::SteppedCluster;
 use raft_node::{Error, Machine, Reason, StateMachine};
 use serde::de::DeserializeOwned;
@@ -189,9 +189,7 @@ fn an_unsafe_change_refuses_exactly_the_values_that_it_affects() {
                 answer => panic!("{answer:?} after {text}"),
             }
             let state = restore::<Unsafe>(&store(vec![value])?);
-            // Committed data is refused only if a name is lost, or if serde rejects it.
-            let is_refused = is_affected && !matches!(change, Change::Rounded);
-            assert_eq!(state.is_err(), is_refused, "{state:?} after {text}");
+            assert_eq!(state.is_err(), is_affected, "{state:?} after {text}");
         }
         Ok(())
     });

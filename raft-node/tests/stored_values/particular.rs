@@ -139,3 +139,46 @@ async fn a_refusal_names_the_option_that_opens_the_data() -> Outcome {
     opens_when_lenient::<1>().await?;
     opens_when_lenient::<2>().await
 }
+
+#[derive(Default, Serialize, Deserialize)]
+struct Balance<T, const IS_LENIENT: bool = false>(T);
+
+impl<T: crate::Data + Default, const IS_LENIENT: bool> StateMachine for Balance<T, IS_LENIENT> {
+    type Command = T;
+    type Output = ();
+    const VERSION: u32 = 2;
+    const IS_LENIENT: bool = IS_LENIENT;
+
+    fn apply(&mut self, balance: T) {
+        self.0 = balance;
+    }
+}
+
+#[tokio::test]
+async fn only_a_lenient_program_rounds_a_stored_number() -> Outcome {
+    let files = tempfile::tempdir()?;
+    let node = start::<Balance<f64>>(files.path()).await?;
+    node.propose(Keyed::new(0.1, None)).await??;
+    node.stop().await;
+
+    let refused = start::<Balance<f32>>(files.path()).await;
+    let why = refused.err().ok_or("it has started")?.to_string();
+    assert!(
+        why.contains("rounded") && why.contains("IS_LENIENT"),
+        "{why}"
+    );
+
+    let node = start::<Balance<f64>>(files.path()).await?;
+    assert_eq!(
+        node.read(|it| it.machine().0.to_bits()).await?,
+        0.1_f64.to_bits()
+    );
+    node.stop().await;
+    let node = start::<Balance<f32, true>>(files.path()).await?;
+    assert_eq!(
+        node.read(|it| it.machine().0.to_bits()).await?,
+        0.1_f32.to_bits()
+    );
+    node.stop().await;
+    Ok(())
+}

@@ -2,7 +2,7 @@
 
 use std::collections::{HashMap, HashSet};
 
-use super::{Comparison, NOT_A_KEY, NOT_A_TUPLE, Same, changed};
+use super::{Comparison, NOT_A_KEY, NOT_A_TUPLE, Same, changed, is_narrowed};
 use crate::named::format::Token;
 use crate::named::hash::{hash_bytes, mix};
 use crate::named::origin::Kind;
@@ -33,6 +33,7 @@ impl Comparison<'_> {
                 count.path = path;
                 count.is_compared |= is_compared;
                 count.written += 1;
+                count.written_as = value.token.precision();
                 count.marked += u32::from(value.is_default);
                 count.lists += u32::from(value.is_list());
                 count.required += u32::from(is_compared && !path.is_optional);
@@ -42,6 +43,7 @@ impl Comparison<'_> {
             self.walk(parent, &other, root, &mut |path, value, key_kind| {
                 let count = counts.entry((path.hash, self.meaning(value))).or_default();
                 count.read += 1;
+                count.read_as = value.token.precision();
                 count.tuples += u32::from(value.origin.kind == Kind::TupleStruct);
                 count.entries += u32::from(key_kind == Kind::Entry);
                 count.is_variant |= self.is_tag(value) || matches!(value.token, Token::Variant(_));
@@ -108,7 +110,7 @@ impl Comparison<'_> {
     }
 }
 
-/// Leaves only those counts to be compared that show a lost field or variant.
+/// Leaves only those counts to be compared that show a lost field or variant, or a rounded number.
 fn compare_only_names(counts: &mut HashMap<(u64, u64), Count>) {
     let mut totals: HashMap<u64, Count> = HashMap::new();
     let mut new_structs = HashSet::new();
@@ -120,6 +122,7 @@ fn compare_only_names(counts: &mut HashMap<(u64, u64), Count>) {
         total.written += count.written;
         total.required += count.required;
         total.read += count.read;
+        total.read_as = total.read_as.max(count.read_as);
         total.is_variant |= count.is_variant;
     }
     for ((path, meaning), count) in counts {
@@ -132,7 +135,9 @@ fn compare_only_names(counts: &mut HashMap<(u64, u64), Count>) {
         let lacks_variant = total.is_variant && count.read == 0;
         // Serde matches the elements of a list to the fields of a struct by position.
         let has_no_names = *meaning == Token::Seq.form(0) && new_structs.contains(path);
-        count.is_compared &= lacks_field || lacks_variant || has_no_names || count.marked > 0;
+        let is_rounded = count.read == 0 && is_narrowed(count.written_as, total.read_as);
+        count.is_compared &=
+            lacks_field || lacks_variant || is_rounded || has_no_names || count.marked > 0;
     }
 }
 
@@ -166,4 +171,7 @@ struct Count<'a> {
     read: u32,
     tuples: u32,
     entries: u32,
+    /// The precision of a number in the first value, and in the second.
+    written_as: Option<u8>,
+    read_as: Option<u8>,
 }
