@@ -116,6 +116,8 @@ fn copy_token(from: &Path, to: &Path) -> io::Result<()> {
         token => token?,
     };
     let mut copy = File::create(to.join(layout::TOKEN))?;
+    // Some file systems have no permissions.
+    let _ = copy.set_permissions(token.metadata()?.permissions());
     io::copy(&mut token, &mut copy)?;
     copy.sync_all()
 }

@@ -9,6 +9,7 @@ mod connections;
 mod damage;
 mod directory;
 mod distance;
+mod files;
 mod fixed_settings;
 mod forks;
 mod identity;

@@ -16,6 +16,8 @@ use std::ops::Range;
 pub(crate) use lock::Lock;
 pub use real::RealDirectory;
 pub(crate) use real::private_file;
+#[cfg(feature = "tls")]
+pub(crate) use real::{create_durably, sync_directory};
 pub use reserve::release_reserve;
 pub use stopped::StoppedDirectory;
 

@@ -87,7 +87,7 @@ pub(crate) fn private_file() -> OpenOptions {
     options
 }
 
-fn create_durably(path: &Path, builder: &DirBuilder) -> io::Result<()> {
+pub(crate) fn create_durably(path: &Path, builder: &DirBuilder) -> io::Result<()> {
     let above = path.parent().filter(|above| !above.as_os_str().is_empty());
     let above = above.unwrap_or(Path::new("."));
     if path.is_dir() {
@@ -172,7 +172,7 @@ impl Directory for RealDirectory {
 }
 
 #[cfg(unix)]
-fn sync_directory(path: &Path) -> io::Result<()> {
+pub(crate) fn sync_directory(path: &Path) -> io::Result<()> {
     File::open(path)?.sync_all()
 }
 
@@ -181,7 +181,7 @@ fn sync_directory(path: &Path) -> io::Result<()> {
 /// lost.
 #[cfg(not(unix))]
 #[allow(clippy::unnecessary_wraps)] // On Unix it can fail.
-fn sync_directory(_: &Path) -> io::Result<()> {
+pub(crate) fn sync_directory(_: &Path) -> io::Result<()> {
     Ok(())
 }
 

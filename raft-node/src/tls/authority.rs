@@ -10,6 +10,7 @@ use rcgen::{BasicConstraints, CertificateParams, DnType, IsCa, Issuer, KeyPair, 
 use time::{Duration, OffsetDateTime};
 
 use super::{Files, pem, provider};
+use crate::disk::{create_durably, sync_directory};
 
 /// Why an [`Authority`] cannot be opened, or cannot issue a certificate.
 #[derive(Debug, thiserror::Error)]
@@ -158,13 +159,14 @@ fn create(directory: &Path, service: &str) -> Result<()> {
     Ok(write(&directory.join("ca.crt"), signed.pem())?)
 }
 
-/// Replaces a file atomically. On Unix, only its owner can read it.
+/// Replaces a file atomically and durably. On Unix, only its owner can read it.
 pub(super) fn write(path: &Path, contents: impl AsRef<[u8]>) -> io::Result<()> {
-    let directory = path.parent().unwrap_or(path);
-    fs::create_dir_all(directory)?;
+    let directory = path.parent().filter(|it| !it.as_os_str().is_empty());
+    let directory = directory.unwrap_or(Path::new("."));
+    create_durably(directory, &fs::DirBuilder::new())?;
     let mut file = tempfile::NamedTempFile::new_in(directory)?;
     file.write_all(contents.as_ref())?;
     file.as_file().sync_all()?;
     file.persist(path)?;
-    Ok(())
+    sync_directory(directory)
 }

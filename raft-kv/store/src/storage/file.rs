@@ -63,6 +63,16 @@ pub(crate) fn rename(from: &Path, to: &Path) -> io::Result<()> {
     Ok(())
 }
 
+/// Creates an empty file that, on Unix, only its owner can read. An old file of that name is
+/// deleted, not reused, because it may be open elsewhere, or have other permissions.
+pub(crate) fn create_private(path: &Path) -> io::Result<fs::File> {
+    let _ = fs::remove_file(path);
+    let mut options = OpenOptions::new();
+    #[cfg(unix)]
+    std::os::unix::fs::OpenOptionsExt::mode(&mut options, 0o600);
+    options.write(true).create_new(true).open(path)
+}
+
 /// What readers can learn about a store's file. It carries over to a file that replaces this one.
 #[derive(Clone, Default)]
 pub(crate) struct Status {

@@ -15,7 +15,7 @@ use crate::changes::run::{Run, RunBuilder};
 use crate::memory::Memory;
 use crate::reader::{Shared, View};
 use crate::state::State;
-use crate::storage::file::{File, Status, failed, named, rename};
+use crate::storage::file::{File, Status, create_private, failed, named, rename};
 use crate::storage::path::StorePath;
 use crate::storage::repair::repair;
 use crate::storage::tables::{
@@ -41,7 +41,7 @@ fn create_file(path: &Path) -> io::Result<()> {
     let unfinished = path.with_extension("unfinished");
     let create = || {
         // An earlier attempt may have left an incomplete file.
-        fs::write(&unfinished, b"")?;
+        create_private(&unfinished)?;
         let database = Database::create(&unfinished).map_err(failed)?;
         database.close().map_err(failed)?;
         rename(&unfinished, path)
@@ -117,6 +117,10 @@ impl Store {
                 format!("{path}: this is the database of another program, or of a newer version");
             return Err(io::Error::new(io::ErrorKind::InvalidData, message));
         }
+        // Earlier releases let everybody read the file. This fails on a read-only disk, or if the
+        // file has another owner, and neither may keep the store from opening.
+        #[cfg(unix)]
+        let _ = fs::set_permissions(path, std::os::unix::fs::PermissionsExt::from_mode(0o600));
         // The store is locked now, so this can only be left over from a crash.
         let _ = fs::remove_file(path.with_extension(RESTORING));
         file.keep_checksums();

@@ -22,7 +22,7 @@ use crate::locks::read;
 use crate::reader::View;
 use crate::reader::history::History;
 use crate::storage::disk::is_full;
-use crate::storage::file::{File, failed, named, rename};
+use crate::storage::file::{File, create_private, failed, named, rename};
 use crate::storage::summary;
 use crate::storage::tables::{META, create_tables, number, pieces, put_number};
 use crate::store::Store;
@@ -157,7 +157,7 @@ impl Store {
             Some(path) => {
                 let new = || path.locate().map(|it| it.with_extension(RESTORING));
                 let replace = || {
-                    fs::write(new()?, b"")?;
+                    create_private(&new()?)?;
                     let view = fill(File::open(&new()?, path, memory, &status)?)?;
                     rename(&new()?, &path.locate()?)?;
                     view.state.saved.file.keep_checksums();

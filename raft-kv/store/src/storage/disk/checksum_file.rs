@@ -108,10 +108,8 @@ impl ChecksumFile {
     /// Replaces the file beside `store`. A database that a snapshot has replaced may still be open,
     /// and then writes to the old file, which has no name.
     pub(super) fn create(store: &Path) -> io::Result<Self> {
-        let path = path_beside(store);
-        let _ = fs::remove_file(&path);
         Ok(ChecksumFile {
-            file: fs::File::create_new(path)?,
+            file: crate::storage::file::create_private(&path_beside(store))?,
             chunks: Vec::new(),
         })
     }
