@@ -53,12 +53,12 @@ install_packages() {
         install --no-install-recommends "${missing[@]}"
 }
 
-# export_release VARIABLE previous|older|oldest [COMMIT]: enables the tests that run that release
-# and this one in the same cluster.
+# export_release VARIABLE previous|oldest: enables the tests that run that release and this one in
+# the same cluster.
 export_release() {
     local program
     if [ "$(git rev-parse --is-shallow-repository)" = false ]; then
-        program=$(.ci/previous-release "${@:2}")
+        program=$(.ci/previous-release "$2")
         export "$1=$program"
     else
         skip_check "the $2 release" "the git history is missing"

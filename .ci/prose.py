@@ -15,7 +15,7 @@ CODE = [
     r"\*\*Minutes:\*\* \d*|(?:cargo )?exercise check [\w.]+",  # catalogue, `cargo exercise verify`
     r"\*\*This page is optional\.\*\*",  # the tests of `cargo start`
     r"playground\.md#p[^)\n]*\)?|scenes/\S+ ?",  # the playground's tests
-    r"^(?:→ |← |mv member/).*",  # the suites grader and upgrades
+    r"^(?:→ |← ).*",  # the suite grader
 ]
 # With a fence or a directive whose end these patterns cannot find, the whole page counts.
 UNCLEAR = r"```|~~~|\{\{(?!#run )[^}]*\n"

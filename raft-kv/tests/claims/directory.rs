@@ -4,9 +4,8 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
-use crate::backups::snapshot;
 use crate::identity::serves;
-use crate::support::{Member, PROGRAM, Sandbox, output};
+use crate::support::{Member, Sandbox, output};
 use crate::versions::reaches;
 
 /// The last cluster version whose members keep their files in the data directory itself.
@@ -330,38 +329,5 @@ async fn a_forced_cluster_survives_an_interruption_at_any_step() {
             shell(&sandbox, "rm kept; rm -r a.etcd/before-*");
         }
         assert_eq!(names(&sandbox.path("a.etcd")), ["member"], "{script}");
-    }
-}
-
-#[tokio::test]
-#[ignore = "needs a second release; run it with --ignored"]
-async fn the_oldest_release_refuses_member_until_its_files_are_moved_out() {
-    let Some(old) = harness::needs::variable("OLDEST_RELEASE") else {
-        return;
-    };
-    let sandbox = Sandbox::new();
-    let source = sandbox.member("source", "").await;
-    source.put("key", "value").await;
-    fs::write(sandbox.path("backup"), snapshot(&source).await).unwrap();
-    sandbox.run("restore backup --data-dir a.etcd").unwrap();
-    let mut member = sandbox.plain("a", "");
-    // Unlike the flag, the variable is ignored by a program that does not know it.
-    member.environment = vec![("RAFT_KV_MAX_CLUSTER_VERSION".into(), "1".into())];
-    member.start().await;
-    member.stop().await;
-
-    member.program = old;
-    member.spawn();
-    assert!(!serves(&mut member).await);
-    member.logged("data written by etcd itself").await;
-    let page = crate::support::in_repository("book/src/reference/older-releases.md");
-    let page = fs::read_to_string(page).unwrap();
-    let remedy = page.lines().find(|line| line.starts_with("mv member/"));
-    shell(&sandbox, &format!("cd a.etcd; {}", remedy.unwrap()));
-    for _ in 0..2 {
-        member.start().await;
-        assert_eq!(keys(&member).await, 1);
-        member.stop().await;
-        member.program = PROGRAM.into();
     }
 }

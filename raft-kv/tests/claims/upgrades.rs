@@ -1,9 +1,8 @@
 //! A rolling upgrade, a rollback and a final upgrade, while clients write.
 //!
 //! `PREVIOUS_RELEASE` is the path of the old binary, which `.ci/previous-release` builds. The
-//! ignored tests need `OLDEST_RELEASE`, from `.ci/previous-release oldest`: that program knows only
-//! cluster version 1, so it shows whether a held cluster really keeps to the old formats. They also
-//! need `OLDER_RELEASE`, from `.ci/previous-release older`, for an upgrade that skips a release.
+//! ignored test needs `OLDEST_RELEASE`, from `.ci/previous-release oldest`: that program knows only
+//! cluster version 1, so it shows whether a held cluster really keeps to the old formats.
 
 use std::cell::Cell;
 use std::error::Error;
@@ -27,9 +26,6 @@ use crate::support::{Member, PROGRAM, Sandbox, output, put, start_all, until};
 /// The newest cluster version of the previous release.
 const PREVIOUS_VERSION: u32 = 5;
 
-/// The newest cluster version of the release in `OLDER_RELEASE`.
-const OLDER_VERSION: u32 = 5;
-
 /// Members save often, so that each version opens files that the other one has written.
 const OPTIONS: &str = "--snapshot-count 10";
 
@@ -47,14 +43,6 @@ impl Release {
             program: needs::variable("PREVIOUS_RELEASE")?,
             version,
             options: hold(version),
-        })
-    }
-
-    fn older() -> Option<Self> {
-        Some(Release {
-            program: needs::variable("OLDER_RELEASE")?,
-            version: OLDER_VERSION,
-            options: hold(OLDER_VERSION),
         })
     }
 
@@ -442,40 +430,19 @@ async fn an_upgrade_that_raises_the_cluster_version_refuses_no_write() {
 }
 
 #[tokio::test]
-#[ignore = "needs a second release; run it with --ignored"]
-async fn an_upgrade_that_skips_a_release_and_a_rollback_refuse_no_write() {
-    if let Some(old) = Release::older() {
-        upgrade_and_roll_back(&old).await;
-    }
-}
-
-#[tokio::test]
-#[ignore = "needs a second release; run it with --ignored"]
-async fn an_upgrade_from_the_oldest_release_and_a_rollback_refuse_no_write() {
-    if let Some(old) = Release::oldest() {
-        upgrade_and_roll_back(&old).await;
-    }
-}
-
-#[tokio::test]
 async fn old_and_new_members_send_each_other_snapshots() {
     if let Some(old) = Release::previous(PREVIOUS_VERSION) {
         exchange_snapshots(&old).await;
     }
 }
 
+/// We promise no upgrade from that release. But the later ones read the newer formats too, so only
+/// it can prove that this program still writes the old ones.
 #[tokio::test]
 #[ignore = "needs a second release; run it with --ignored"]
-async fn an_older_release_and_new_members_send_each_other_snapshots() {
-    if let Some(old) = Release::older() {
-        exchange_snapshots(&old).await;
-    }
-}
-
-#[tokio::test]
-#[ignore = "needs a second release; run it with --ignored"]
-async fn the_oldest_release_and_new_members_send_each_other_snapshots() {
+async fn the_oldest_release_reads_what_a_held_cluster_writes() {
     if let Some(old) = Release::oldest() {
+        upgrade_and_roll_back(&old).await;
         exchange_snapshots(&old).await;
     }
 }

@@ -2,7 +2,7 @@
 
 use raft_kv_server::formats::CLUSTER_VERSION;
 
-use crate::support::{Member, PROGRAM, Sandbox, start_all, until};
+use crate::support::{Member, Sandbox, start_all, until};
 
 pub(crate) async fn reaches(member: &Member, version: f64) {
     until(&format!("cluster version {version}"), async || {
@@ -36,35 +36,6 @@ async fn the_version_rises_only_when_every_member_is_present_and_allows_it() {
     for member in &members {
         reaches(member, CLUSTER_VERSION.into()).await;
     }
-}
-
-#[tokio::test]
-#[ignore = "needs a second release; run it with --ignored"]
-async fn the_oldest_release_is_refused_once_the_version_has_risen() {
-    let Some(old) = harness::needs::variable("OLDEST_RELEASE") else {
-        return;
-    };
-    let sandbox = Sandbox::new();
-    let mut first = sandbox.plain("a", "");
-    first.start().await;
-    reaches(&first, CLUSTER_VERSION.into()).await;
-    first.put("key", "value").await;
-
-    let mut joining = sandbox.plain("b", &format!("--join {}", first.client));
-    joining.program.clone_from(&old);
-    joining.spawn();
-    assert!(!joining.exited().await.success());
-    joining.logged("the program is too old").await;
-
-    first.stop().await;
-    first.program = old;
-    first.spawn();
-    assert!(!first.exited().await.success());
-    // That release takes the subdirectory `member` for etcd's.
-    first.logged("etcd itself").await;
-    first.program = PROGRAM.into();
-    first.start().await;
-    assert_eq!(first.all_at(0).await.unwrap().count, 1);
 }
 
 #[cfg(target_os = "linux")]
