@@ -84,3 +84,18 @@ async fn a_forked_member_neither_leads_nor_answers_and_says_what_to_do() {
     let report = sandbox.run("salvage backup --data-dir kept").unwrap();
     assert!(report.starts_with("Saved 60 keys"), "{report}");
 }
+
+#[tokio::test]
+async fn the_alarm_ends_once_the_host_has_new_data_although_its_old_id_stays() {
+    let sandbox = Sandbox::new();
+    let mut members = sandbox.discovering_cluster("").await;
+    use_a_term_twice(&sandbox, &mut members).await;
+    let [a, b, _] = &mut members;
+    a.spawn();
+    a.logged("This node is outvoted").await;
+    until_forked(b, 1.0).await;
+    a.kill();
+    shell(&sandbox, "mv a.etcd kept");
+    a.start().await;
+    until_forked(b, 0.0).await;
+}

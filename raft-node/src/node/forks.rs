@@ -104,18 +104,15 @@ impl<M: Machine, L: LogReader, N: SnapshotStore, T: Transport> Driver<M, L, N, T
     /// Stops talking to a peer whose log contradicts this node's at or before `index`.
     pub(super) fn cut_off(&mut self, peer: NodeId, index: Index) {
         // A node without a link is no member, so the operator need not hear of it.
-        if self.links.addresses(peer).is_empty() || self.forks.by_peer.contains_key(&peer) {
+        if self.links.addresses(peer).is_empty() || self.forks.shuns(peer) {
             return;
         }
         self.forks.by_peer.insert(peer, index);
         let voters = self.shared.borrow().conf_state.voters.clone();
         let against = voters.iter().filter(|id| self.forks.shuns(**id)).count();
-        let is_newly_outvoted = self.forks.outvoted_at.is_none() && 2 * against > voters.len();
-        if is_newly_outvoted {
-            self.forks.outvoted_at = Some(index);
-        }
+        self.forks.outvoted_at = (2 * against > voters.len()).then_some(index);
         if let Some(fork) = self.publish_forks() {
-            if is_newly_outvoted {
+            if fork.is_outvoted {
                 self.stay_out(&fork.to_string());
             }
             alert!(error, "{fork}");
@@ -124,10 +121,16 @@ impl<M: Machine, L: LogReader, N: SnapshotStore, T: Transport> Driver<M, L, N, T
         self.links.reopen(peer);
     }
 
-    /// Forgets the forks of the members that have left.
+    /// Forgets the forks of the members that have left, or whose address a newer member has taken.
     pub(super) fn prune_forks(&mut self) {
-        let is_member = |id: &NodeId| !self.shared.borrow().has_left(*id);
-        self.forks.by_peer.retain(|id, _| is_member(id));
+        let shared = self.shared.borrow();
+        self.forks.by_peer.retain(|id, _| {
+            let address = shared.members.get(id).map(|it| &it.address);
+            let mut others = shared.members.iter();
+            let is_replaced = others.any(|(other, it)| other > id && Some(&it.address) == address);
+            !is_replaced && !shared.has_left(*id)
+        });
+        drop(shared);
         self.publish_forks();
     }
 
