@@ -104,13 +104,15 @@ impl<M: Machine, L: LogReader, N: SnapshotStore, T: Transport> Driver<M, L, N, T
     /// Stops talking to a peer whose log contradicts this node's at or before `index`.
     pub(super) fn cut_off(&mut self, peer: NodeId, index: Index) {
         // A node without a link is no member, so the operator need not hear of it.
-        if self.links.addresses(peer).is_empty() || self.forks.shuns(peer) {
+        if self.links.addresses(peer).is_empty() || self.forks.outvoted_at.is_some() {
             return;
         }
-        self.forks.by_peer.insert(peer, index);
-        let voters = self.shared.borrow().conf_state.voters.clone();
-        let against = voters.iter().filter(|id| self.forks.shuns(**id)).count();
-        self.forks.outvoted_at = (2 * against > voters.len()).then_some(index);
+        let was_known = self.forks.by_peer.insert(peer, index).is_some();
+        if self.is_outvoted() {
+            self.forks.outvoted_at = Some(index);
+        } else if was_known {
+            return;
+        }
         if let Some(fork) = self.publish_forks() {
             if fork.is_outvoted {
                 self.stay_out(&fork.to_string());
@@ -119,6 +121,17 @@ impl<M: Machine, L: LogReader, N: SnapshotStore, T: Transport> Driver<M, L, N, T
         }
         // The next comparison tells the peer.
         self.links.reopen(peer);
+    }
+
+    /// Whether a majority of the voters contradict this node. Until it has replayed its log, and its
+    /// own admission, the voters that it knows are those of the past.
+    fn is_outvoted(&self) -> bool {
+        let (status, shared) = (self.core.status(), self.shared.borrow());
+        let voters = &shared.conf_state.voters;
+        let against = voters.iter().filter(|id| self.forks.shuns(**id)).count();
+        self.core.applied_to() >= status.hard_state.commit
+            && shared.conf_state.contains(status.id)
+            && 2 * against > voters.len()
     }
 
     /// Forgets the forks of the members that have left, or whose address a newer member has taken.

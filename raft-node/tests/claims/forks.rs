@@ -7,7 +7,8 @@ use std::time::Duration;
 
 use raft_node::transport::{MemoryTransport, Transport};
 use raft_node::wal::WalSettings;
-use raft_node::{Builder, Fork, Node, StartErrorKind, offline};
+use raft_node::{Builder, Fork, Machine, Node, StartErrorKind, StateMachine, offline};
+use serde::{Deserialize, Serialize};
 use tokio::io::{AsyncReadExt, AsyncWriteExt, DuplexStream, duplex, split};
 use tokio::time::{sleep, timeout};
 
@@ -143,7 +144,7 @@ async fn lead(node: &Node<List>) {
     panic!("node {} does not become the leader", node.id());
 }
 
-async fn until_fork(node: &Node<List>, is_right: impl Fn(Option<Fork>) -> bool) {
+async fn until_fork<M: Machine>(node: &Node<M>, is_right: impl Fn(Option<Fork>) -> bool) {
     let waiting = async {
         while !is_right(node.fork()) {
             sleep(Duration::from_millis(5)).await;
@@ -236,4 +237,59 @@ async fn a_node_is_heard_again_once_its_id_belongs_to_a_log_that_agrees() {
     let a = cluster.start('a').await;
     assert_eq!(list(&a).await, [1, 3]);
     assert_eq!([a.fork(), b.fork()], [None, None]);
+}
+
+static GATE: Mutex<()> = Mutex::new(());
+
+/// The command `true` waits while `GATE` is locked.
+#[derive(Default, Serialize, Deserialize)]
+struct Gated(u64);
+
+impl StateMachine for Gated {
+    type Command = bool;
+    type Output = ();
+
+    fn apply(&mut self, waits: bool) {
+        drop(waits.then(|| GATE.lock()));
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[expect(clippy::await_holding_lock, reason = "only the node's thread waits")]
+async fn a_node_that_replays_its_log_is_not_outvoted_by_the_voters_of_its_snapshot() {
+    let site = Site::new();
+    let node = |name: &str| {
+        let node = site.node_with::<Gated>(name).listen(format!("{name}:1"));
+        node.patience(PATIENCE).snapshots(40, 1 << 20, 0)
+    };
+    let a = node("a").start().await.unwrap();
+    let b = node("b").join("a:1").stay_learner().start().await.unwrap();
+    while b.counters().snapshots_taken == 0 {
+        within(PATIENCE, || b.propose(false)).await;
+    }
+    b.stop().await;
+    a.stop().await;
+    copy(&site, "a", "only voter");
+
+    let a = node("a").start().await.unwrap();
+    let b = node("b").start().await.unwrap();
+    within(PATIENCE, || b.propose(true)).await;
+    let c = node("c").join("a:1").start().await.unwrap();
+    until(&b, |it| it.voters.len() == 3).await;
+    for node in [a, b, c] {
+        node.stop().await;
+    }
+
+    copy(&site, "only voter", "a");
+    let a = node("a").start().await.unwrap();
+    for _ in 0..20 {
+        within(PATIENCE, || a.propose(false)).await;
+    }
+    let gate = GATE.lock().unwrap();
+    let b = node("b").start().await.unwrap();
+    until_fork(&b, |it| it.is_some()).await;
+    assert_eq!(b.status().await.unwrap().voters, [a.id()]);
+    drop(gate);
+    until(&b, |it| it.voters.len() == 3).await;
+    assert!(!b.fork().unwrap().is_outvoted);
 }
