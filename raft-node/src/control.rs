@@ -154,7 +154,7 @@ pub struct Fork {
     /// Those members, with their addresses.
     pub peers: BTreeMap<NodeId, String>,
     /// Whether they are a majority of the voters. This node then stays cut off from all members, and
-    /// does not start again with this directory.
+    /// does not start again with this directory. If it takes itself for the only voter, it stops.
     pub is_outvoted: bool,
 }
 

@@ -3,7 +3,7 @@
 //! Neither side of a contradiction knows which log is the cluster's, so both keep running, and the
 //! side that has a majority keeps serving.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use raft_kernel::{Index, NodeId};
@@ -15,6 +15,7 @@ use crate::control::Fork;
 use crate::core::Stamp;
 use crate::disk::{DataFile, Directory};
 use crate::machine::Machine;
+use crate::stop::{StopKind, StopReason};
 use crate::store::layout::LOST_ENTRIES;
 use crate::store::{LogReader, SnapshotStore};
 use crate::transport::{Compare, Reply, Transport};
@@ -51,14 +52,18 @@ impl fmt::Display for Fork {
 /// The peers with which no engine message is exchanged.
 #[derive(Default)]
 pub(super) struct Forks {
-    /// The index at which each peer's log was seen to differ.
-    by_peer: BTreeMap<NodeId, Index>,
+    /// The index at which each peer's log was seen to differ, and whether it votes on its side.
+    by_peer: BTreeMap<NodeId, (Index, bool)>,
     /// Set for good once a majority of the voters contradict this node. It then shuns all peers,
     /// because one that has compacted the evidence would overwrite its data with a snapshot.
     outvoted_at: Option<Index>,
 }
 
 impl Forks {
+    fn index(&self, peer: NodeId) -> Option<Index> {
+        self.by_peer.get(&peer).map(|(index, _)| *index)
+    }
+
     pub(super) fn shuns(&self, peer: NodeId) -> bool {
         self.outvoted_at.is_some() || self.by_peer.contains_key(&peer)
     }
@@ -70,20 +75,22 @@ impl<M: Machine, L: LogReader, N: SnapshotStore, T: Transport> Driver<M, L, N, T
         match step {
             Compare::Begin(to) => {
                 // Ask about a known contradiction, which the ends of the logs may not show.
-                let _ = to.send(self.core.stamp(self.forks.by_peer.get(&peer).copied()));
+                let own = self.core.stamp(self.forks.index(peer));
+                let _ = to.send(self.with_role(own));
             }
             Compare::Answer(theirs, to) => {
                 let found = self.judge(peer, &theirs);
-                let _ = to.send(Reply::Stamp(self.core.stamp_in_reply(&theirs), found));
+                let own = self.core.stamp_in_reply(&theirs);
+                let _ = to.send(Reply::Stamp(self.with_role(own), found));
                 if let Some(index) = found {
-                    self.cut_off(peer, index);
+                    self.cut_off(peer, index, &theirs);
                 }
             }
             Compare::End(theirs, found, to) => {
                 let found = found.or_else(|| self.judge(peer, &theirs));
                 let _ = to.send(found.is_some());
                 if let Some(index) = found {
-                    self.cut_off(peer, index);
+                    self.cut_off(peer, index, &theirs);
                 } else if self.forks.by_peer.remove(&peer).is_some() {
                     // A restore on every host gives the same id to another directory.
                     tracing::info!("the log of node {peer} no longer differs from this node's");
@@ -93,24 +100,29 @@ impl<M: Machine, L: LogReader, N: SnapshotStore, T: Transport> Driver<M, L, N, T
         }
     }
 
+    fn with_role(&self, mut stamp: Stamp) -> Stamp {
+        let id = self.core.status().id;
+        stamp.is_voter = self.shared.borrow().conf_state.voters.contains(&id);
+        stamp
+    }
+
     fn judge(&mut self, peer: NodeId, theirs: &Stamp) -> Option<Index> {
         // Compaction removes the evidence of a fork, but not the fork.
-        let known = self.forks.by_peer.get(&peer).copied();
-        let known = known.filter(|index| *index < theirs.first);
+        let known = self.forks.index(peer).filter(|index| *index < theirs.first);
         let found = self.core.contradiction(theirs);
         found.or(known).or(self.forks.outvoted_at)
     }
 
     /// Stops talking to a peer whose log contradicts this node's at or before `index`.
-    pub(super) fn cut_off(&mut self, peer: NodeId, index: Index) {
+    pub(super) fn cut_off(&mut self, peer: NodeId, index: Index, theirs: &Stamp) {
         // A node without a link is no member, so the operator need not hear of it.
         if self.links.addresses(peer).is_empty() || self.forks.outvoted_at.is_some() {
             return;
         }
-        let was_known = self.forks.by_peer.insert(peer, index).is_some();
+        let was_known = self.forks.by_peer.insert(peer, (index, theirs.is_voter));
         if self.is_outvoted() {
             self.forks.outvoted_at = Some(index);
-        } else if was_known {
+        } else if was_known.is_some() {
             return;
         }
         if let Some(fork) = self.publish_forks() {
@@ -123,15 +135,32 @@ impl<M: Machine, L: LogReader, N: SnapshotStore, T: Transport> Driver<M, L, N, T
         self.links.reopen(peer);
     }
 
-    /// Whether a majority of the voters contradict this node. Until it has replayed its log, and its
-    /// own admission, the voters that it knows are those of the past.
+    /// Whether a majority of the voters of both sides contradict this node. Its own list is not
+    /// enough, because an old copy lacks the voters that were added later.
     fn is_outvoted(&self) -> bool {
         let (status, shared) = (self.core.status(), self.shared.borrow());
-        let voters = &shared.conf_state.voters;
-        let against = voters.iter().filter(|id| self.forks.shuns(**id)).count();
-        self.core.applied_to() >= status.hard_state.commit
+        let theirs = self.forks.by_peer.iter().filter(|(_, (_, votes))| *votes);
+        let theirs = theirs.map(|(id, _)| id);
+        let voters: BTreeSet<_> = theirs.chain(&shared.conf_state.voters).collect();
+        let against = voters.iter().filter(|id| self.forks.shuns(***id)).count();
+        // Until a node has replayed its log, and its own admission, it knows the voters of the past.
+        (self.core.is_leader() || self.core.applied_to() >= status.hard_state.commit)
             && shared.conf_state.contains(status.id)
             && 2 * against > voters.len()
+    }
+
+    /// Fails if this node is outvoted, but would keep serving because it needs no other voter.
+    pub(super) fn check_not_alone(&self) -> Result<(), StopReason> {
+        if self.forks.outvoted_at.is_none() {
+            return Ok(());
+        }
+        let shared = self.shared.borrow();
+        match &shared.fork {
+            Some(fork) if shared.conf_state.voters == [self.core.status().id] => {
+                Err(StopReason::new(StopKind::LostEntries, fork.to_string()))
+            }
+            _ => Ok(()),
+        }
     }
 
     /// Forgets the forks of the members that have left, or whose address a newer member has taken.

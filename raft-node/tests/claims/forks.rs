@@ -293,3 +293,30 @@ async fn a_node_that_replays_its_log_is_not_outvoted_by_the_voters_of_its_snapsh
     until(&b, |it| it.voters.len() == 3).await;
     assert!(!b.fork().unwrap().is_outvoted);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_copy_from_when_a_node_was_the_only_voter_stops_once_it_meets_the_others() {
+    let site = Site::new();
+    let node = |name: &str| site.at(name).patience(PATIENCE);
+    node("a").start().await.unwrap().stop().await;
+    copy(&site, "a", "only voter");
+    let a = node("a").start().await.unwrap();
+    let b = node("b").join("a:1").start().await.unwrap();
+    let c = node("c").join("a:1").start().await.unwrap();
+    for node in [&a, &b, &c] {
+        until(node, |it| it.voters.len() == 3).await;
+    }
+    within(PATIENCE, || b.propose(1)).await;
+    for node in [a, b, c] {
+        node.stop().await;
+    }
+
+    copy(&site, "only voter", "a");
+    let a = node("a").start().await.unwrap();
+    within(PATIENCE, || a.propose(2)).await;
+    let b = node("b").start().await.unwrap();
+    let c = node("c").start().await.unwrap();
+    let why = timeout(PATIENCE, a.stopped()).await.expect("it stops");
+    assert!(why.to_string().contains("This node is outvoted"), "{why}");
+    assert_eq!([list(&b).await, list(&c).await], [[1], [1]]);
+}
