@@ -212,6 +212,13 @@ async fn use_alarms(member: &Member, other: &Member) {
     }
 }
 
+async fn use_everything(member: &Member, other: &Member) {
+    change_keys(member).await;
+    use_leases(member).await;
+    use_alarms(member, other).await;
+    use_authentication(member, other).await.unwrap();
+}
+
 /// Checks that the members have the same keys and the same hash, and returns the keys.
 async fn have_the_same_keys(members: &[&Member]) -> Vec<mvccpb::KeyValue> {
     let all = members[0].all_at(0).await.unwrap();
@@ -295,12 +302,19 @@ impl Cluster {
         let member = &self.members[index];
         let other = &self.members[if index == 2 { 0 } else { 2 }];
         for (member, other) in [(member, other), (other, member)] {
-            change_keys(member).await;
-            use_leases(member).await;
-            use_alarms(member, other).await;
-            use_authentication(member, other).await.unwrap();
+            use_everything(member, other).await;
         }
         self.check().await;
+    }
+
+    /// Kills all members, and starts them with another program. `saves` replaces [`OPTIONS`].
+    async fn switch(&mut self, program: &Path, saves: &str, options: &str) {
+        for (member, own) in self.members.iter_mut().zip(&self.options) {
+            member.kill();
+            member.program = program.into();
+            member.options = own.replace(OPTIONS, saves) + options;
+        }
+        start_all(&mut self.members).await;
     }
 
     /// Checks that every member has each key of the background client once, and the same hash.
@@ -327,10 +341,8 @@ async fn upgrade_and_roll_back(old: &Release) {
     let old_version = Some(old.version.into());
     let new = Path::new(PROGRAM);
     let mut cluster = Cluster::start(old).await;
-    // The oldest release has no metric for its version.
-    let is_at_version = async || cluster.version_of(0).await.or(Some(1.0)) == old_version;
     until("the old cluster version", async || {
-        is_at_version().await.then_some(())
+        (cluster.version_of(0).await == old_version).then_some(())
     })
     .await;
 
@@ -436,13 +448,36 @@ async fn old_and_new_members_send_each_other_snapshots() {
     }
 }
 
-/// We promise no upgrade from that release. But the later ones read the newer formats too, so only
-/// it can prove that this program still writes the old ones.
+/// The later releases read the newer formats too, so only this one can prove that this program still
+/// writes the old ones. The two cannot share a cluster, so they take turns.
 #[tokio::test]
 #[ignore = "needs a second release; run it with --ignored"]
 async fn the_oldest_release_reads_what_a_held_cluster_writes() {
-    if let Some(old) = Release::oldest() {
-        upgrade_and_roll_back(&old).await;
-        exchange_snapshots(&old).await;
+    let Some(old) = Release::oldest() else {
+        return;
+    };
+    let new = Path::new(PROGRAM);
+    let mut cluster = Cluster::start(&old).await;
+    change_keys(&cluster.members[0]).await;
+    // In the first round, the log keeps all commands, and the third member gets them from there.
+    for saves in ["--snapshot-count 100000", OPTIONS] {
+        cluster.switch(new, saves, &hold(old.version)).await;
+        let [a, b, c] = &mut cluster.members;
+        c.stop().await;
+        use_everything(a, b).await;
+        let revision = a.put("last", saves).await;
+        let written = a.all_at(revision).await.unwrap().kvs;
+        cluster.verify_backup_with(&old.program).await;
+
+        cluster.switch(&old.program, saves, &old.options).await;
+        for member in &cluster.members {
+            assert_eq!(member.all_at(revision).await.unwrap().kvs, written);
+        }
+        use_everything(&cluster.members[2], &cluster.members[0]).await;
+        cluster.check().await;
     }
+    cluster.verify_backup_with(new).await;
+    cluster.switch(new, OPTIONS, "").await;
+    use_everything(&cluster.members[0], &cluster.members[2]).await;
+    cluster.check().await;
 }
