@@ -109,6 +109,11 @@ fn check_options(command: &Command, options: &Options) -> Result<(), lexopt::Err
     if options.grade.column.is_some() && options.grade.class_list.is_none() {
         return Err("--column needs --class-list".into());
     }
+    if options.grade.class_list.is_some()
+        && matches!(command, Command::Grade(_, it) if it.is_empty())
+    {
+        return Err("with --class-list, name the tasks that are due, such as 01 or raft.1".into());
+    }
     if options.sample != sample::Options::default() && !matches!(command, Command::Verify(_)) {
         return Err("--sample and --since work only with verify".into());
     }

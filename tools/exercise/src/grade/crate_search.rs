@@ -152,7 +152,7 @@ fn obstacle(sent: &[Entry], usual: &str) -> Option<String> {
 }
 
 /// A student's own files and folders in an upload.
-fn walk(top: &Entry) -> impl Iterator<Item = DirEntry> {
+pub(super) fn walk(top: &Entry) -> impl Iterator<Item = DirEntry> {
     let is_searched = |entry: &DirEntry| {
         let name = entry.file_name().to_string_lossy();
         // A copy of the whole repository also contains the book's programs.

@@ -8,7 +8,7 @@ use catalogue::FOLDER;
 
 use super::class_list::ClassList;
 use super::known::Known;
-use super::names::Sender;
+use super::names::{Platform, Sender};
 use super::search::{Answer, Place, Search};
 use super::versions::Version;
 use super::{GradeOptions, copies, engines, names, results, students};
@@ -23,6 +23,8 @@ pub(crate) struct Student<'a> {
     pub(crate) name: String,
     /// The learning platform's id for the student, or else the name of the folder.
     pub(crate) platform_id: String,
+    /// The platform whose download has these files.
+    pub(super) platform: Option<Platform>,
     /// The student's row in the class list.
     pub(super) row: Option<usize>,
     /// Whether the platform, the class list or the teacher says that this is not a group of students.
@@ -31,8 +33,8 @@ pub(crate) struct Student<'a> {
     pub(super) is_draft: bool,
     /// A number that the members of a group share.
     pub(super) group: Option<usize>,
-    /// The group's name in the teacher's file, if it has one.
-    pub(super) group_name: String,
+    /// The group's name, if nothing else says that its members work together.
+    pub(super) joined_by: Option<String>,
     /// The start of the name of the student's feedback page, which tells a platform whose it is.
     pub(super) address: String,
     /// The latest attempt in Blackboard, even if it has no file.
@@ -53,7 +55,7 @@ pub(crate) struct Student<'a> {
     pub(super) code: Vec<PathBuf>,
     /// The note on code in a file that cannot be run, such as a notebook. It makes a zero doubtful.
     pub(super) misfit: Option<String>,
-    /// The note that this may be the work of several students.
+    /// The note that this may be the work of several students, or work that was replaced.
     pub(super) crowd: Option<String>,
 }
 
@@ -72,6 +74,17 @@ impl<'a> Student<'a> {
 
     pub(super) fn works_with(&self, other: &Self) -> bool {
         self.group.is_some() && self.group == other.group
+    }
+
+    /// Whether this is a submission, and not only a name from a list.
+    pub(super) fn is_present(&self) -> bool {
+        self.platform.is_some() || !self.entries.is_empty()
+    }
+
+    /// Whether there are any files, and not only a draft.
+    pub(super) fn has_handed_in(&self) -> bool {
+        let is_empty = |it: &Entry| it.path.read_dir().is_ok_and(|mut it| it.next().is_none());
+        !self.is_draft && !self.entries.iter().all(is_empty)
     }
 
     /// The attempt that a file belongs to.

@@ -2,7 +2,7 @@
 //!
 //! | step | modules |
 //! |---|---|
-//! | sort the files by student | `handed_in`, `students`, `names`, `class_list`, `groups` |
+//! | sort the files by student | `handed_in`, `students`, `names`, `class_list`, `download`, `groups`, `archives` |
 //! | find the answers | `search`, `crate_search`, `known`, `engines`, `versions`, `copies` |
 //! | choose the tasks that count | `selection` |
 //! | test the chapters' tasks and programs | `build`, `witness`, `misconceptions`, `crates` |
@@ -16,6 +16,7 @@
 //! The rule: a claim fails only because of the answer. If the machine or the packaging prevents a
 //! verdict, the claim is *not graded*, and every output says so.
 
+mod archives;
 pub(crate) mod banks;
 mod build;
 mod class_list;
@@ -23,6 +24,7 @@ mod copies;
 mod crate_search;
 pub(crate) mod crates;
 mod csv;
+mod download;
 mod engines;
 mod errors;
 mod gradescope;

@@ -1,16 +1,16 @@
 //! Grades the students one by one, and keeps the output files up to date.
 
 use std::cell::Cell;
-use std::collections::BTreeMap;
 use std::error::Error;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant, SystemTime};
 
-use super::class_list::{COPIES, ClassList, Mark};
+use super::class_list::{COPIES, Mark, Marks, Source};
 use super::handed_in::{Student, Submissions};
+use super::names::Platform;
 use super::scores::{Score, Scores, State, TaskScore};
-use super::{GradeOptions, csv, gradescope, groups, junit, names, table};
+use super::{GradeOptions, csv, gradescope, groups, junit, table};
 use crate::failure::Failure;
 use crate::words::indented;
 use crate::{feedback, progress, say};
@@ -49,9 +49,10 @@ pub(super) fn prepare(all: &mut Submissions<'_>, options: &GradeOptions) -> Resu
         && all.students.iter().all(|it| it.row.is_none())
     {
         return Err(Failure::Failed(format!(
-            "no submission, such as {}, belongs to a row of the class list, which needs {}. \
-             Are both from the same assignment? Name your own folders after the students' logins. \
-             The work of groups needs --groups. Canvas's anonymous grading is not supported",
+            "no submission, such as {}, belongs to a row of the class list, which needs its \
+             id in \"{}\". Download both again from the same assignment, and do not edit the \
+             list. Name your own folders after the students' logins. Groups that the list does \
+             not have need --groups. Canvas's anonymous grading is not supported",
             table::shown(&first.id),
             list.key()
         )));
@@ -74,14 +75,11 @@ pub(super) fn prepare(all: &mut Submissions<'_>, options: &GradeOptions) -> Resu
             None if all.students.iter().any(is_listed_partner) => continue,
             None => &format!(
                 "matches no row of the class list, or several, so its mark is only in scores.csv. \
-                 The row needs {}. If it is the work of a group, use --groups",
+                 Export the list again, with its column \"{}\" unedited, or name the folder \
+                 after a login. A group that the list does not have needs --groups",
                 list.key()
             ),
             Some(_) if is_shared() => "shares its row with another submission. Keep only one",
-            Some(row) if list.has_altered(row, &student.platform_id) => {
-                "has lost its leading zeros in the class list, so the platform may not know it. \
-                 Export the list again, and do not save it with a spreadsheet"
-            }
             Some(_) => continue,
         };
         all.problems.push(format!("{} {what}", student.id));
@@ -115,11 +113,6 @@ pub(super) fn grade_class<'a>(
         notes: [&all.problems[..], &all.notes].concat(),
         students: Vec::new(),
     };
-    if all.list.as_ref().is_some_and(ClassList::may_hide_drafts) {
-        let note = "drafts may have got marks, because the grader does not know the worksheet's \
-                    language. Read each student's status, or download the worksheet in English";
-        scores.notes.push(note.to_owned());
-    }
     if all.is_single {
         eprintln!(
             "Grading {} as one submission.",
@@ -170,16 +163,22 @@ pub(super) fn grade_class<'a>(
     table::show(&scores);
     let mut rest = scores.students.iter();
     table::say_misconceptions(groups::each(students).filter_map(|it| rest.nth(it.len() - 1)));
-    if let Some(list) = &all.list {
-        say!("");
-        let (_, lines) = list.fill(&marks(all, &scores, options));
-        for (place, line) in lines.iter().enumerate() {
-            say!("{}", indented(&table::shown(line), 2 * place.min(1)));
-        }
-    }
     let names: Vec<_> = written.iter().map(|it| it.display().to_string()).collect();
     say!("\nWritten: {}", names.join(", "));
-    Ok(all.problems.is_empty() && scores.students.iter().all(|score| score.not_graded == 0))
+    let Some(list) = &all.list else {
+        return Ok(all.problems.is_empty() && scores.students.iter().all(|it| it.not_graded == 0));
+    };
+    let mut upload = list.fill(&marks(all, &scores, options));
+    if !all.problems.is_empty() {
+        let line =
+            "It is not clear whose some work is: see the first notes under \"Please check\".";
+        upload.report.push(line.to_owned());
+    }
+    say!("");
+    for line in upload.report {
+        say!("{}", indented(&table::shown(&line), 2).trim_start());
+    }
+    Ok(all.problems.is_empty() && upload.is_complete)
 }
 
 fn grade_group<'a>(
@@ -189,12 +188,24 @@ fn grade_group<'a>(
 ) -> Result<Vec<Score>, Failure> {
     let mut scores = members.iter().map(grade).collect::<Result<Vec<_>, _>>()?;
     groups::share(members, &mut scores);
+    let is_expected = options.class_list.is_some() && members.iter().any(Student::has_handed_in);
     for score in &mut scores {
+        if is_expected && score.tasks.iter().all(|it| it.state == State::Missing) {
+            let mut tasks = std::mem::take(&mut score.tasks);
+            let why = "found no answer among the files. Look at them, and enter the mark by hand";
+            for task in &mut tasks {
+                task.leave_open(why);
+            }
+            score.set_tasks(tasks);
+        }
         let percent = (options.weights.share(&score.tasks) * 10_000.0).round() / 100.0;
         score.weighted_percent = options.weights.are_given().then_some(percent);
     }
-    if let Some(Score { notes, tasks, .. }) = scores.first_mut() {
-        notes.extend(tasks.iter().filter_map(TaskScore::choice));
+    if let Some(score) = scores.first_mut() {
+        let choices: Vec<_> = score.tasks.iter().filter_map(TaskScore::choice).collect();
+        for choice in choices {
+            score.record(choice);
+        }
     }
     Ok(scores)
 }
@@ -227,18 +238,16 @@ fn hand_back(
 
 /// Whether Moodle has named this submission after a group.
 fn is_of_group(student: &Student<'_>) -> bool {
-    student.row.is_none() && student.address.ends_with(names::MOODLE)
+    student.row.is_none() && student.platform == Some(Platform::Moodle)
 }
 
 fn mark(members: &[Student<'_>], score: &Score, options: &GradeOptions) -> Mark {
-    let has_submitted =
-        |it: &Student<'_>| it.row.is_some() && !it.is_draft && !it.entries.is_empty();
-    if score.not_graded > 0 {
+    if members.iter().any(|it| it.is_draft) && !members.iter().any(Student::has_handed_in) {
+        Mark::Draft
+    } else if score.not_graded > 0 {
         Mark::NotGraded
     } else if score.tasks.iter().all(|it| it.state == State::Missing) {
         Mark::NotHandedIn
-    } else if members.iter().any(|it| it.is_draft) && !members.iter().any(has_submitted) {
-        Mark::Draft
     } else {
         let tasks = score
             .tasks
@@ -252,16 +261,24 @@ fn mark(members: &[Student<'_>], score: &Score, options: &GradeOptions) -> Mark 
 }
 
 /// The marks for the rows of the class list.
-fn marks(all: &Submissions<'_>, scores: &Scores, options: &GradeOptions) -> BTreeMap<usize, Mark> {
-    let (mut marks, mut scores) = (BTreeMap::new(), scores.students.iter());
+fn marks(all: &Submissions<'_>, scores: &Scores, options: &GradeOptions) -> Marks {
+    let (mut marks, mut scores) = (Marks::new(), scores.students.iter());
     for members in groups::each(&all.students) {
         let score = scores.nth(members.len() - 1);
         for row in members.iter().filter_map(|it| it.row) {
+            let mut own = members
+                .iter()
+                .filter(|it| it.row.is_none_or(|it| it == row));
+            let source = if own.clone().any(|it| it.platform.is_some()) {
+                Source::Platform
+            } else if own.any(Student::has_handed_in) {
+                Source::Mail
+            } else {
+                Source::Partner
+            };
             let score = score.filter(|_| !marks.contains_key(&row));
-            marks.insert(
-                row,
-                score.map_or(Mark::NotGraded, |it| mark(members, it, options)),
-            );
+            let mark = score.map_or(Mark::NotGraded, |it| mark(members, it, options));
+            marks.insert(row, (source, mark));
         }
     }
     marks
@@ -285,7 +302,7 @@ fn write(
     if let Some(list) = &all.list {
         files.push((
             list.name_of_copy(),
-            list.fill(&marks(all, scores, options)).0,
+            list.fill(&marks(all, scores, options)).file,
         ));
     }
     let written = files.into_iter().map(|(name, content)| {

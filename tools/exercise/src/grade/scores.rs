@@ -59,6 +59,9 @@ pub(crate) struct Score {
     pub(crate) tasks: Vec<TaskScore>,
     /// Files that were not graded, and decisions that the teacher should know about.
     pub(crate) notes: Vec<String>,
+    /// The notes that ask nothing of the teacher.
+    #[serde(skip)]
+    pub(crate) facts: Vec<String>,
 }
 
 #[derive(Clone, Default, Serialize)]
@@ -189,6 +192,12 @@ impl Score {
         self.claims = tasks.iter().map(|task| task.claims.len()).sum();
         self.percent = self.held * 100 / self.claims.max(1);
         self.tasks = tasks;
+    }
+
+    /// Adds a note that asks nothing of the teacher.
+    pub(super) fn record(&mut self, fact: String) {
+        self.notes.push(fact.clone());
+        self.facts.push(fact);
     }
 
     /// The total, in words.

@@ -23,7 +23,7 @@ pub(super) fn select<'a>(
         let tasks = tasks.chain(&workspace.course);
         tasks.filter(|it| contains(named, it)).collect()
     };
-    note_uncounted(&due, all);
+    note_retired(&due, all);
     due
 }
 
@@ -72,25 +72,14 @@ fn infer<'a>(workspace: &'a Workspace, all: &mut Submissions<'_>) -> Vec<&'a Tas
     due
 }
 
-/// A submission often contains the homework of earlier weeks, so those answers share one note.
-fn note_uncounted(due: &[&Task], all: &mut Submissions<'_>) {
-    let (mut ids, mut names) = (BTreeSet::new(), Vec::new());
+fn note_retired(due: &[&Task], all: &mut Submissions<'_>) {
     for student in &mut all.students {
-        let mut retired = BTreeSet::new();
-        for Answer { task, .. } in begun(student).filter(|it| !contains(due, it.task)) {
-            let is_chapter_due = due.iter().any(|it| it.chapter == task.chapter);
-            if is_chapter_due && task.about.retired {
-                retired.insert(task.id());
-            } else if !is_chapter_due || !task.is_stage() {
-                // One engine answers all stages.
-                ids.insert(if task.is_stage() {
-                    "the course".to_owned()
-                } else {
-                    task.id()
-                });
-                names.push(student.name.clone());
-            }
-        }
+        let tasks = begun(student).map(|it| it.task).filter(|task| {
+            task.about.retired
+                && !contains(due, task)
+                && due.iter().any(|it| it.chapter == task.chapter)
+        });
+        let retired: BTreeSet<_> = tasks.map(Task::id).collect();
         if !retired.is_empty() {
             student.notes.push(format!(
                 "answers to retired tasks do not count: {}. They may be from an earlier version of \
@@ -98,14 +87,6 @@ fn note_uncounted(due: &[&Task], all: &mut Submissions<'_>) {
                 Vec::from_iter(retired).join(", ")
             ));
         }
-    }
-    names.dedup();
-    if !ids.is_empty() {
-        all.notes.push(format!(
-            "answers to tasks that you did not name do not count: {} (from {})",
-            Vec::from_iter(ids).join(", "),
-            listed(&names)
-        ));
     }
 }
 

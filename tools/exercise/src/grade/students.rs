@@ -10,7 +10,7 @@ use std::path::Path;
 use super::class_list::ClassList;
 use super::handed_in::{Entry, Student, Submissions, entries};
 use super::names::{self, Platform, Sender};
-use super::{GradeOptions, class_list, engines, groups};
+use super::{GradeOptions, archives, class_list, download, engines, groups};
 use crate::failure::Failure;
 
 /// Finds the students and their files, without looking for answers.
@@ -38,15 +38,21 @@ pub(super) fn find(
         class.sort(&entries(path)?);
     }
     let mut students: Vec<_> = class.students.into_values().collect();
-    if let Some(path) = &options.groups {
-        let assign = |file: &[u8]| groups::assign(file, class.list, &mut students);
-        class.notes.extend(class_list::read(path, assign)?);
+    let mut worksheet = Vec::new();
+    if let Some((list, path)) = class.list.zip(options.class_list.as_ref()) {
+        let failed = |why| Failure::Failed(format!("{} {why}", path.display()));
+        worksheet = download::match_rows(list, &mut students).map_err(failed)?;
     }
-    for student in &mut students {
-        student.is_draft = class
-            .list
-            .zip(student.row)
-            .is_some_and(|(list, row)| list.is_draft(row));
+    if let Some(path) = &options.groups {
+        let assign = |file: &[u8]| groups::assign_file(file, class.list, &mut students, &worksheet);
+        class_list::read(path, assign)?;
+    }
+    (class.problems).extend(groups::assign_worksheet(&worksheet, &mut students));
+    students.retain(|it| it.is_present() || it.group.is_some());
+    students.sort_by_key(|it| it.group);
+    if let Some(list) = class.list {
+        download::find_drafts_of_groups(list, &mut students);
+        (class.problems).extend(download::unknown_partners(list, &students));
     }
     tell_apart(&mut students);
     Ok(Submissions {
@@ -90,11 +96,13 @@ impl Class<'_> {
     }
 
     fn is_listed(&self, sender: &Sender<'_>) -> bool {
-        self.list.is_some_and(|list| list.row_of(sender).is_some())
+        self.list
+            .is_some_and(|list| list.row_of(sender.platform, sender.id).is_some())
     }
 
     fn row_called(&self, name: &str) -> Option<usize> {
-        self.list?.row_called(name)
+        let rows = self.list?.rows_called(name);
+        rows.first().copied().filter(|_| rows.len() == 1)
     }
 
     /// The entries of a folder that holds students, and is not a student's.
@@ -118,26 +126,19 @@ impl Class<'_> {
         let mut senders: Vec<_> = all.iter().map(|it| names::sender(&it.name)).collect();
         let mut blackboard: Vec<_> = senders.iter_mut().flatten().collect();
         blackboard.retain(|it| it.platform == Platform::Blackboard);
-        // Both the assignment and a user name may contain `_`. The assignment is a common prefix
-        // of all keys: the one that fits the class list best, or else the longest.
+        // Both the assignment and a user name may contain `_`. Without a class list, the assignment
+        // is the longest common prefix of all keys.
         let first = blackboard.first().map_or("", |it| it.key);
-        let ends = first.match_indices('_').map(|(at, _)| at + 1);
-        let ends = ends.filter(|end| {
+        let mut ends = first.rmatch_indices('_').map(|(at, _)| at + 1);
+        let common = ends.find(|end| {
             blackboard
                 .iter()
                 .all(|it| it.key.starts_with(&first[..*end]))
         });
-        let fit = |end: &usize| {
-            let listed = blackboard
-                .iter()
-                .map(|it| it.after(*end))
-                .filter(|it| self.is_listed(it));
-            listed.map(|it| it.id.len()).sum::<usize>()
-        };
-        if let Some(end) = ends.max_by_key(fit) {
-            for sender in blackboard {
-                *sender = sender.after(end);
-            }
+        let assignment = self.list.and_then(ClassList::assignment_in_files);
+        for sender in blackboard {
+            let end = assignment.and_then(|it| download::end_of_assignment(sender.key, it));
+            *sender = end.or(common).map_or(*sender, |it| sender.after(it));
         }
         // Canvas makes no folders, and its pattern also fits `hw_1_1001_anna` and `hw_1_1002_ben`.
         let (mut folders, mut files) = (BTreeMap::<_, u32>::new(), BTreeSet::new());
@@ -164,16 +165,20 @@ impl Class<'_> {
             Some(it) => it.key.to_owned(),
             None => self.below(&entry.path.with_file_name(name)),
         };
-        let row = self.list.and_then(|list| match &sender {
-            Some(it) => list.row_of(it),
-            None => list.row_called(name),
-        });
+        let row = match sender {
+            Some(it) => self.list.and_then(|list| list.row_of(it.platform, it.id)),
+            None => self.row_called(name),
+        };
         let student = self.students.entry(key).or_insert_with(|| Student {
             is_one_person: row.is_some()
                 || self.options.is_single
                 || sender.is_some_and(|it| it.platform != Platform::Canvas),
+            platform: sender.map(|it| it.platform),
             ..Student::new(name, sender, row)
         });
+        if let Some(note) = archives::outdated(entry) {
+            student.crowd = Some(note);
+        }
         if entry.is_folder && !student.entries.iter().any(|it| it.is_folder) {
             student.id.clone_from(&entry.name);
         }

@@ -95,16 +95,24 @@ fn padded(name: &str, to: usize) -> String {
 }
 
 fn say_notes(scores: &Scores) {
-    let mut notes = scores.notes.clone();
+    let (mut notes, mut facts) = (scores.notes.clone(), Vec::new());
     for score in &scores.students {
-        let its = score.remarks().into_iter();
-        notes.extend(its.map(|note| format!("{}: {note}", score.name)));
+        for note in score.remarks() {
+            let lines = if score.facts.contains(&note) {
+                &mut facts
+            } else {
+                &mut notes
+            };
+            lines.push(format!("{}: {note}", score.name));
+        }
     }
-    if !notes.is_empty() {
-        say!("\nPlease check:");
-    }
-    for note in notes {
-        say!("{}", indented(&shown(&note), 2));
+    for (title, lines) in [("Which work counts", facts), ("Please check", notes)] {
+        if !lines.is_empty() {
+            say!("\n{title}:");
+        }
+        for line in lines {
+            say!("{}", indented(&shown(&line), 2));
+        }
     }
 }
 

@@ -147,7 +147,7 @@ fn weights_reach_every_file_that_has_a_mark() {
     );
     graded(
         &tiny,
-        "--class-list list.csv --weights 01.1=3,01.2=1,01.3=0",
+        "01 --class-list list.csv --weights 01.1=3,01.2=1,01.3=0",
     );
     for (file, says) in [
         ("upload.csv", "Anna,1,A,7.5"),

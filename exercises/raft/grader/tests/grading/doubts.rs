@@ -12,11 +12,6 @@ fn printed(program: &str, arguments: &[&str]) -> String {
     String::from_utf8(output.stdout).unwrap().trim().to_owned()
 }
 
-fn with_groups(teacher: &Teacher, groups: &str, says: &[&str]) {
-    fs::write(teacher.path("groups.csv"), groups).unwrap();
-    teacher.expect(teacher.command("class", &["--groups=groups.csv"]), 0, says);
-}
-
 #[test]
 fn code_that_may_need_a_newer_python_replaces_no_mark() {
     if needs::program("python3").is_none() {
@@ -42,8 +37,8 @@ fn code_that_may_need_a_newer_python_replaces_no_mark() {
     fs::write(teacher.path("list.csv"), list).unwrap();
     let version = printed("python3", &["--version"]);
     let says = [
-        "NOT GRADED: Anna 1; Ben 2; Emil 5",
-        "2 of 5 rows",
+        "3 NO MARK, not graded: Anna 1; Ben 2; Emil 5",
+        "2 got a mark",
         &format!("Run with: {version}"),
     ];
     teacher.expect(
@@ -116,55 +111,13 @@ fn an_edited_solution_beside_other_work_earns_no_mark() {
 }
 
 #[test]
-fn a_placeholder_makes_no_group_and_an_unknown_one_is_reported() {
-    let teacher = Teacher::of(&[
-        ("anna/run.sh", "exit"),
-        ("benno/run.sh", "exit 0"),
-        ("na/report.pdf", ""),
-    ]);
-    for none in [
-        "-",
-        "—",
-        "?",
-        "0",
-        "#N/A",
-        "(None)",
-        "No group",
-        "Not in a group",
-    ] {
-        for groups in [
-            "Name,Group\nanna,@\nbenno,@",
-            "anna,@\nbenno,@",
-            "@,anna,benno",
-        ] {
-            with_groups(&teacher, &groups.replace('@', none), &[]);
-            assert!(!teacher.page("anna").contains("benno"), "{none} {groups}");
-        }
-    }
-    with_groups(&teacher, "na,anna", &["na !"]);
-    with_groups(
-        &teacher,
-        "Name,Group\nanna,0\nbenno,0",
-        &["\"0\" is taken to mean"],
-    );
-    with_groups(
-        &teacher,
-        "Name,Group\nanna,-1\nbenno,-1",
-        &["is \"-1\" a group?"],
-    );
-    let teacher = Teacher::of(&[("anna/run.sh", QUITS), ("benno/run.sh", QUITS)]);
-    with_groups(&teacher, "Name,Group\nanna,Red\nbenno,Red", &[]);
-    assert!(!teacher.read("scores.json").contains("Red"));
-}
-
-#[test]
 fn the_ranking_has_the_first_failure_of_each_group_and_each_rule_once() {
     if needs::program("python3").is_none() {
         return;
     }
     let forgetful = right().replace("self.voted_for = self.id", "self.voted_for = None");
     let teacher = Teacher::of(&[("anna/raft.py", &wrong()), ("chris/raft.py", &forgetful)]);
-    fs::write(teacher.path("groups.csv"), "anna,ben").unwrap();
+    fs::write(teacher.path("groups.csv"), "anna,ben\nchris").unwrap();
     let mut grader = teacher.command("class", &["raft.2", "--groups=groups.csv"]);
     let said = String::from_utf8(grader.output().unwrap().stdout).unwrap();
     let (_, ranking) = said.split_once("Likely misconceptions").unwrap();

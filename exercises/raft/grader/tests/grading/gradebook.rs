@@ -26,7 +26,7 @@ fn canvas_gets_only_final_marks() {
         return;
     }
     let teacher = Teacher::of(&[
-        ("anna_1001_51_20260001.zip", "PK"),
+        ("anna_1001_51_20260001.tar", "PK"),
         ("anna_1001_51_20260001/raft.py", PYTHON),
         ("anna_1001_52_report.pdf", ""),
         ("ben_LATE_1002_53_run.sh", QUITS),
@@ -34,7 +34,7 @@ fn canvas_gets_only_final_marks() {
     ]);
     let list = "Student,ID,Section,Raft (9)\nPoints Possible,,,20.00\n\
                 Anna,1001,A,@\nBen,1002,A,@\nChris,1003,A,\nDora,1004,A,\n";
-    let says = ["NOT GRADED: Chris 1003", "not handed in: Dora 1004"];
+    let says = ["not graded: Chris 1003", "the group's mark): Dora 1004"];
     fills(&teacher, list, &["20", "0"], 1, &says);
 }
 
@@ -43,7 +43,7 @@ fn work_without_a_row_of_its_own_makes_grading_fail() {
     let list = "Identifier,Full name,Grade,Maximum grade,Last modified (grade)\n\
                 Participant 1,. Anna,@,10.00,-\nParticipant 2,Ben,@,10.00,-\n";
     for (extra, marks, code, says) in [
-        ("notes.pdf", ["0", "0"], 0, "2 of 2 rows"),
+        ("notes.pdf", ["0", "0"], 0, "2 got a mark"),
         (
             "Dora_3_assignsubmission_file/run.sh",
             ["0", "0"],
@@ -111,7 +111,7 @@ fn a_pair_shares_its_mark_and_its_page_and_a_draft_gets_no_mark() {
     ];
     let teacher = with_groups(
         &files,
-        b"Berg, Anna;Zo\xEB Li\r\n;\r\n",
+        "Berg, Anna;Zoë Li\r\n;\r\n".as_bytes(),
         0,
         &["only a draft"],
     );
@@ -126,30 +126,223 @@ fn a_pair_shares_its_mark_and_its_page_and_a_draft_gets_no_mark() {
     assert!(one == other && one.contains("10 of 10 points") && !one.contains("Dora"));
 }
 
+/// A worksheet in which Anna has submitted, and Ben has this status, date and "Grade can be changed".
+fn worksheet(header: &str, submitted: &str, [status, date, may_change]: [&str; 3]) -> String {
+    format!(
+        "{header}\nP 1,Anna,{submitted},@,20.000,Ja,1 May,-\n\
+         P 2,Ben,{status},@,20.000,{may_change},{date},-\n"
+    )
+}
+
 #[test]
-fn the_folder_of_a_moodle_group_reaches_its_members_and_no_number_of_theirs_is_on_a_page() {
-    let files = [("Team Red_3_assignsubmission_file/run.sh", "exit")];
-    for groups in [
-        "Team Red,Anna Berg,Zoë Li,Zoe\u{308} Li",
-        "Pairs\nName\tGroup\nanna berg\tTeam Red\nZoë Li\tTeam Red\n",
+fn every_submission_ends_as_a_mark_or_as_a_named_problem_in_any_language() {
+    let english = "Identifier,Full name,Status,Grade,Maximum grade,Grade can be changed,\
+                   Last modified (submission),Last modified (grade)";
+    let finnish = "Tunniste,Nimi,Tila,Arvosana,Maksimiarvosana,Muutettavissa,\
+                   Muokattu (palautus),Muokattu (arvosana)";
+    for (header, [submitted, draft, reopened, nothing, no]) in [
+        (
+            english,
+            [
+                "Submitted for grading - late",
+                "Draft (not submitted)",
+                "Reopened",
+                "No submission",
+                "No",
+            ],
+        ),
+        (
+            finnish,
+            [
+                "Palautettu -  - ",
+                "Luonnos (ei palautettu) -  - ",
+                "Avattu",
+                "Ei palautusta",
+                "Ei",
+            ],
+        ),
     ] {
-        let says = ["2 of 4 rows", "not handed in: Participant 3"];
-        let teacher = with_groups(&files, groups.as_bytes(), 0, &says);
-        assert_eq!(
-            teacher.page("Team Red_3_assignsubmission_file"),
-            teacher.page("Zoë Li")
-        );
+        let own = "Ben_2_assignsubmission_file/run.sh";
+        let report = "Ben_2_assignsubmission_file/report.pdf";
+        for (row, files, mark, code, says) in [
+            (
+                [submitted, "2 May", "Ja"],
+                &[own][..],
+                "0",
+                0,
+                "2 of 2 students as submitted. 2 got",
+            ),
+            (
+                [submitted, "2 May", "Ja"],
+                &[],
+                "",
+                1,
+                "not in the folder: P 2 Ben",
+            ),
+            (
+                [submitted, "2 May", "Ja"],
+                &[report],
+                "",
+                1,
+                "not graded: P 2 Ben",
+            ),
+            ([submitted, "2 May", no], &[own], "0", 1, "P 2 Ben"),
+            (
+                [draft, "2 May", "Ja"],
+                &[own],
+                "",
+                0,
+                "only a draft: P 2 Ben",
+            ),
+            (
+                [draft, "2 May", "Ja"],
+                &[own, "ben/run.sh"],
+                "0",
+                0,
+                "for 1 more. 2 got",
+            ),
+            (
+                [reopened, "2 May", "Ja"],
+                &[],
+                "",
+                0,
+                "not handed in: P 2 Ben",
+            ),
+            ([nothing, "-", "Ja"], &[], "", 0, "not handed in: P 2 Ben"),
+            ([nothing, "-", "Ja"], &[own], "", 1, "have not submitted"),
+        ] {
+            let files = files.iter().chain(&["Anna_1_assignsubmission_file/run.sh"]);
+            let teacher = Teacher::of(&files.map(|it| (*it, QUITS)).collect::<Vec<_>>());
+            fills(
+                &teacher,
+                &worksheet(header, submitted, row),
+                &["0", mark],
+                code,
+                &[says],
+            );
+        }
     }
 }
 
 #[test]
-fn a_mistake_in_the_groups_stops_the_grading() {
-    let files = [("Anna Berg/run.sh", "exit"), ("Dora/run.sh", "exit")];
-    for (groups, says) in [
-        ("Dora\nAna Berg,Zoë Li", "has \"Ana Berg\""),
-        ("Anna Berg,Zoë Li\nDora,Zoë Li", "\"Zoë Li\" in two groups"),
-        ("a,b", "names nobody"),
+fn an_attempt_that_was_reopened_since_the_download_gets_no_mark_in_another_language() {
+    let header = "Tunniste,Nimi,Tila,Arvosana,Maksimiarvosana,Muutettavissa,\
+                  Muokattu (palautus),Muokattu (arvosana)";
+    let list = worksheet(header, "Palautettu", ["Avattu", "2 May", "Ja"]);
+    let teacher = Teacher::of(&[
+        ("Anna_1_assignsubmission_file/run.sh", QUITS),
+        ("Ben_2_assignsubmission_file/run.sh", QUITS),
+    ]);
+    fills(&teacher, &list, &["", ""], 1, &["differ in their status"]);
+}
+
+#[test]
+fn blackboard_may_escape_an_assignments_name_but_adds_no_dot() {
+    let list = "Last Name,First Name,Username,Raft 11 [Total Pts: 5 Score] |9\nBerg,Anna,anna,@\n";
+    let upload = |name| format!("{name}_anna_attempt_2026-12-01-09-00-00_run.sh");
+    fills(
+        &Teacher::of(&[(&upload("Raft2011"), QUITS)]),
+        list,
+        &["0"],
+        0,
+        &[],
+    );
+    let teacher = Teacher::of(&[(&upload("Raft 1.1"), QUITS)]);
+    fs::write(teacher.path("list.csv"), list).unwrap();
+    let grader = teacher.command("class", &["--class-list=list.csv"]);
+    teacher.expect(grader, 1, &["another assignment"]);
+}
+
+#[test]
+fn blackboards_download_must_be_complete_and_of_this_assignment() {
+    let teacher = Teacher::of(&[("Raft 1_anna_attempt_2026-12-01-09-00-00_run.sh", QUITS)]);
+    for (name, cell, code, says) in [
+        ("Raft: 1", "In Progress", 0, "not handed in: Cole Ben ben"),
+        (
+            "Raft 1",
+            "Needs Grading(5.00)",
+            1,
+            "not in the folder: Cole Ben ben",
+        ),
     ] {
-        with_groups(&files, groups.as_bytes(), 1, &[says]);
+        let list = format!(
+            "Last Name,First Name,Username,{name} [Total Pts: 5 Score] |9\n\
+             Berg,Anna,anna,@\nCole,Ben,ben,{cell}\n"
+        );
+        fills(&teacher, &list, &["0"], code, &[says]);
+        fs::write(teacher.path("list.csv"), list.replace("1 [", "2 [")).unwrap();
+        let grader = teacher.command("class", &["--class-list=list.csv"]);
+        teacher.expect(grader, 1, &["another assignment"]);
     }
+}
+
+#[test]
+fn mailed_work_needs_a_whole_name_in_its_order() {
+    let list =
+        "Last Name,First Name,Username,Raft [Total Pts: 5 Score] |9\nLi,Bo,bo1,@\nLi,Zoë,z,@\n";
+    for (folder, mark, code) in [
+        ("zoe\u{308}  LI", "0", 0),
+        ("Li Zoë", "", 1),
+        ("Zoë", "", 1),
+        ("Zoe Li", "", 1),
+    ] {
+        let teacher = Teacher::of(&[("bo1/run.sh", QUITS), (&format!("{folder}/run.sh"), QUITS)]);
+        fills(&teacher, list, &["0", mark], code, &[]);
+    }
+}
+
+#[test]
+fn a_list_in_an_older_encoding_is_read_and_keeps_its_bytes() {
+    let teacher = Teacher::of(&[("Анна Петрова/run.sh", QUITS)]);
+    let list = |mark: &[u8]| {
+        let header = b"Last Name,First Name,Username,Raft [Total Pts: 5 Score] |9\r\n";
+        [
+            header,
+            &b"\xCF\xE5\xF2\xF0\xEE\xE2\xE0,\xC0\xED\xED\xE0,anna,"[..],
+            mark,
+        ]
+        .concat()
+    };
+    fs::write(teacher.path("list.csv"), list(b"")).unwrap();
+    teacher.expect(teacher.command("class", &["--class-list=list.csv"]), 0, &[]);
+    assert_eq!(fs::read(teacher.path("upload.csv")).unwrap(), list(b"0"));
+}
+
+#[test]
+fn code_that_a_replaced_archive_has_left_behind_gets_no_mark() {
+    if needs::program("python3").is_none() {
+        return;
+    }
+    let teacher = Teacher::of(&[("anna/old/run.sh", QUITS), ("anna/run.sh", "exit")]);
+    let zip = |arguments: &str| {
+        let mut python = std::process::Command::new("python3");
+        python.args(["-m", "zipfile"]).args(arguments.split(' '));
+        assert!(
+            python
+                .current_dir(teacher.path("class/anna"))
+                .status()
+                .unwrap()
+                .success()
+        );
+    };
+    let expect = |code, says| teacher.expect(teacher.command("class", &[]), code, says);
+    zip("-c work.zip old");
+    zip("-e work.zip work");
+    expect(0, &[]);
+    zip("-c work.zip run.sh");
+    zip("-e work.zip work");
+    expect(
+        1,
+        &["run.sh may be outdated, because it is not in class/anna/work.zip"],
+    );
+    fs::remove_dir_all(teacher.path("class/anna/work")).unwrap();
+    zip("-e work.zip work");
+    expect(0, &[]);
+    zip("-c outer.zip work.zip");
+    zip("-e outer.zip outer");
+    zip("-e outer/work.zip outer/work");
+    expect(0, &[]);
+    zip("-c work.zip run.sh old");
+    zip("-c outer.zip work.zip");
+    expect(1, &["work.zip may be outdated"]);
 }

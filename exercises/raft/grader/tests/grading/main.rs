@@ -2,10 +2,12 @@
 
 #![cfg(all(unix, feature = "programs"))]
 
+mod classes;
 mod doubts;
 mod feedback;
 mod gradebook;
 mod gradescope;
+mod groups;
 mod overlooked;
 mod versions;
 

@@ -3,7 +3,7 @@
 
 use std::path::Path;
 
-use super::{ClassList, Mark};
+use super::{ClassList, Mark, Source};
 use crate::grade::names::sender;
 
 type Table = Vec<Vec<String>>;
@@ -17,8 +17,8 @@ struct Export {
 
 const COMMENT: &str = "Checks passed: some. The feedback file has the details.";
 
-/// The grader knows the names in these headers.
-const KNOWN: [&str; 4] = [
+/// The grader knows the names in the first header. In the last, no name repeats the word for the grade.
+const HEADERS: [&str; 7] = [
     "Identifier|Full name|ID number|Status|Grade|Maximum grade|Grade can be changed|\
      Last modified (submission)|Online text|Last modified (grade)|Feedback comments",
     "ID|Vollständiger Name|Matrikelnummer|Status|Bewertung|Bestwertung|\
@@ -30,9 +30,6 @@ const KNOWN: [&str; 4] = [
     "Identificador|Nombre completo|Número de ID|Estado|Calificación|Calificación máxima|\
      La calificación puede ser cambiada|Última modificación (entrega)|Texto en línea|\
      Última modificación (calificación)|Comentarios de retroalimentación",
-];
-/// Headers whose names it does not know. In the last, no name repeats the word for the grade.
-const UNKNOWN: [&str; 3] = [
     "Identificador|Nome|Número|Estado|Nota|Nota máxima|Alterável|Última atualização (submissão)|\
      Texto|Última atualização (avaliação)|Comentários",
     "識別子|氏名|番号|Status|評点|最大評点|変更可|最終更新日時 (提出)|テキスト|最終更新日時 (評定)|コメント",
@@ -82,8 +79,7 @@ fn exports() -> Vec<Export> {
         blackboard(["Last Name", "First Name", "Username"]),
         blackboard(["Nachname", "Vorname", "Benutzername"]),
     ];
-    let headers = KNOWN.into_iter().chain(UNKNOWN);
-    headers.map(moodle).chain(others).collect()
+    HEADERS.into_iter().map(moodle).chain(others).collect()
 }
 
 fn csv(table: &Table, mark: &str, comment: &str) -> String {
@@ -103,25 +99,22 @@ impl Export {
         let file = csv(table, "", "");
         let list = ClassList::parse(Path::new("list.csv"), file.as_bytes(), Some("Raft"))?;
         let marks = self.uploads.iter().filter_map(|name| {
-            let row = list.row_of(&sender(name)?)?;
-            let share = Mark::Share(0.6, "some".to_owned());
-            Some((
-                row,
-                if list.is_draft(row) {
-                    Mark::Draft
-                } else {
-                    share
-                },
-            ))
+            let row = sender(name).and_then(|it| list.row_of(it.platform, it.id))?;
+            let mark = Some(Mark::Share(0.6, "some".to_owned()));
+            let mark = mark.filter(|_| !list.is_unsubmitted(row));
+            Some((row, (Source::Platform, mark.unwrap_or(Mark::Draft))))
         });
-        let (upload, report) = list.fill(&marks.collect());
-        Ok((String::from_utf8(upload).unwrap(), report.join("\n")))
+        let upload = list.fill(&marks.collect());
+        Ok((
+            String::from_utf8(upload.file).unwrap(),
+            upload.report.join("\n"),
+        ))
     }
 
     /// Whether `upload` is what the platform should get for `table`.
     fn is_right(&self, table: &Table, upload: &str, report: &str) -> bool {
         if !self.text.starts_with("Student") {
-            let is_unsure = UNKNOWN.iter().any(|it| self.text.starts_with(it));
+            let is_unsure = HEADERS[1..].iter().any(|it| self.text.starts_with(it));
             return upload.contains("12")
                 && (upload == csv(table, "12", COMMENT)
                     || upload == csv(table, "12", "")
@@ -152,6 +145,10 @@ impl Export {
     fn check(&self, table: &Table) {
         let file = csv(table, "", "");
         match self.upload(table) {
+            // In another language, swapped dates show only as files without a submission.
+            Ok((upload, report)) if upload == file && !self.text.contains("Full name") => {
+                assert!(report.contains("NO MARK, has files"), "{file}\n{report}");
+            }
             Ok((upload, report)) => {
                 assert!(self.is_right(table, &upload, &report), "{file}\n{upload}");
             }
@@ -194,7 +191,7 @@ fn an_unedited_export_is_filled_in_completely() {
 
 #[test]
 fn a_worksheet_with_a_marker_or_with_equal_marks_is_not_taken_for_an_edited_one() {
-    for export in KNOWN.iter().chain(&UNKNOWN[..2]).map(|it| moodle(it)) {
+    for export in HEADERS[..6].iter().map(|it| moodle(it)) {
         let table = with_column(export.table(), 6, "Workflow", ["Open", "Open"]);
         let mut table = with_column(table, 4, "Marker", ["", ""]);
         let expected = csv(&table, "12", COMMENT);
@@ -222,7 +219,7 @@ fn a_teachers_column_may_be_inserted_anywhere() {
 
 #[test]
 fn a_teachers_own_marks_and_maximum_do_not_pass_for_moodles() {
-    for export in KNOWN.into_iter().chain(UNKNOWN).map(moodle) {
+    for export in HEADERS.map(moodle) {
         for at in 0..=export.table()[0].len() {
             let table = with_column(export.table(), at, "Highest bonus", ["5", "5"]);
             export.check(&with_column(table, at, "Bonus", ["", "3"]));
@@ -232,7 +229,7 @@ fn a_teachers_own_marks_and_maximum_do_not_pass_for_moodles() {
 
 #[test]
 fn an_anonymous_worksheet_needs_no_names() {
-    for mut export in KNOWN.into_iter().chain(UNKNOWN).map(moodle) {
+    for mut export in HEADERS.map(moodle) {
         export.uploads = ["P_1_assignsubmission_file", "P_2_assignsubmission_file"];
         let table = without_column(without_column(export.table(), 2), 1);
         assert_eq!(export.upload(&table).unwrap().0, csv(&table, "12", COMMENT));
@@ -267,7 +264,7 @@ fn any_column_may_be_deleted_or_repeated_if_the_names_are_known() {
         canvas(),
         blackboard(["Last Name", "First Name", "Username"]),
     ];
-    for export in KNOWN.map(moodle).into_iter().chain(others) {
+    for export in others.into_iter().chain([moodle(HEADERS[0])]) {
         for (at, name) in export.table()[0].iter().enumerate() {
             // `--column` answers for a missing or repeated assignment with a list of them.
             if name.starts_with("Raft") {
@@ -284,17 +281,9 @@ fn any_column_may_be_deleted_or_repeated_if_the_names_are_known() {
 
 #[test]
 fn a_teachers_column_does_not_stand_in_for_the_comments() {
-    for export in KNOWN.map(moodle) {
-        let table = without_column(export.table(), 10);
-        export.check(&with_column(table, 10, "Mine", ["", ""]));
-    }
-}
-
-#[test]
-fn another_translation_of_the_comments_is_recognized() {
-    let export = moodle(&KNOWN[2].replace("Feedback par commentaires", "Commentaires de feedback"));
-    let expected = csv(&export.table(), "12", COMMENT);
-    assert_eq!(export.upload(&export.table()).unwrap().0, expected);
+    let export = moodle(HEADERS[0]);
+    let table = without_column(export.table(), 10);
+    export.check(&with_column(table, 10, "Mine", ["", ""]));
 }
 
 #[test]
@@ -323,7 +312,7 @@ fn a_missing_row_of_points_is_named() {
 
 #[test]
 fn a_maximum_that_differs_between_rows_is_refused() {
-    let export = moodle(KNOWN[0]);
+    let export = moodle(HEADERS[0]);
     let mut table = export.table();
     table[1][5] = "2".to_owned();
     let error = export.upload(&table).unwrap_err();
@@ -332,7 +321,7 @@ fn a_maximum_that_differs_between_rows_is_refused() {
 
 #[test]
 fn an_excuse_is_kept_in_any_language() {
-    for export in KNOWN.into_iter().chain(UNKNOWN).map(moodle) {
+    for export in HEADERS.map(moodle) {
         let mut table = export.table();
         (table[2][3], table[2][4]) = ("Submitted".to_owned(), "N/A".to_owned());
         let expected = csv(&table, "12", COMMENT);
@@ -342,7 +331,7 @@ fn an_excuse_is_kept_in_any_language() {
 
 #[test]
 fn a_number_that_all_students_share_is_not_taken_for_the_maximum() {
-    for export in KNOWN.iter().chain(&UNKNOWN[..2]).map(|it| moodle(it)) {
+    for export in HEADERS[..6].iter().map(|it| moodle(it)) {
         let table = with_column(export.table(), 3, "Cohort", ["2026", "2026"]);
         assert_eq!(export.upload(&table).unwrap().0, csv(&table, "12", COMMENT));
     }
@@ -350,12 +339,12 @@ fn a_number_that_all_students_share_is_not_taken_for_the_maximum() {
 
 #[test]
 fn a_site_may_rename_the_grade() {
-    let export = moodle(&KNOWN[0].replace("|Grade|", "|Mark|"));
+    let export = moodle(&HEADERS[0].replace("|Grade|", "|Mark|"));
     let table = with_column(export.table(), 4, "Group", ["1", "2"]);
     assert_eq!(export.upload(&table).unwrap().0, csv(&table, "12", COMMENT));
     for edited in [
         with_column(table.clone(), 6, "Bonus", ["", ""]),
-        without_column(table, 5),
+        with_column(without_column(table, 5), 5, "Late days", ["", ""]),
     ] {
         assert!(export.upload(&edited).unwrap_err().contains("\"Grade\""));
     }
@@ -363,7 +352,7 @@ fn a_site_may_rename_the_grade() {
 
 #[test]
 fn a_column_of_numbers_does_not_stand_in_for_a_grade_that_has_moved() {
-    for export in KNOWN.iter().chain(&UNKNOWN[..2]).map(|it| moodle(it)) {
+    for export in HEADERS[..6].iter().map(|it| moodle(it)) {
         let mut table = with_column(export.table(), 4, "Group", ["1", "2"]);
         for row in &mut table {
             let grade = row.remove(5);

@@ -15,8 +15,16 @@ pub(super) struct Layout {
     pub(super) header: usize,
     /// The column with the id that is also in the download's file names.
     pub(super) id: usize,
+    /// The columns that make up the full name, beginning with the first name.
+    pub(super) name: Vec<usize>,
+    /// The columns that may have a student's id, login or mail address.
+    pub(super) personal: Vec<usize>,
     pub(super) assignments: Vec<Assignment>,
-    /// Moodle's column "Feedback comments".
+    /// Moodle's columns "Status", "Grade can be changed", "Last modified (submission)" and "Feedback
+    /// comments".
+    pub(super) status: Option<usize>,
+    pub(super) is_changeable: Option<usize>,
+    pub(super) submitted: Option<usize>,
     pub(super) comments: Option<usize>,
 }
 
@@ -27,7 +35,12 @@ impl Layout {
             platform,
             header: 0,
             id,
+            name: vec![id],
+            personal: vec![id],
             assignments,
+            status: None,
+            is_changeable: None,
+            submitted: None,
             comments: None,
         }
     }
@@ -137,7 +150,14 @@ fn canvas(header: &[String], rows: &[Row]) -> Option<Result<Layout, String>> {
                 maximum: maximum.to_owned(),
             })
         });
-        let layout = Layout::new(Platform::Canvas, id, assignments.collect());
+        let names = personal.iter().copied().take_while(|it| *it != id);
+        let ids = personal
+            .iter()
+            .copied()
+            .filter(|it| header[*it].to_uppercase().ends_with("ID"));
+        let mut layout = Layout::new(Platform::Canvas, id, assignments.collect());
+        (layout.name, layout.personal) = (names.collect(), ids.collect());
+        layout.name.reverse();
         check_order(&layout, header, personal.into_iter().max().unwrap_or(id))?;
         if points.is_none() && !layout.assignments.is_empty() {
             return Err(
@@ -200,7 +220,8 @@ fn blackboard(header: &[String], rows: &[Row]) -> Option<Result<Layout, String>>
         if is_cut_down {
             return Err(CUT_DOWN.to_owned());
         }
-        let is_english = ["Last Name", "First Name"].map(|it| position(header, it)) != [None; 2];
+        let names = ["First Name", "Last Name"].map(|it| position(header, it));
+        let is_english = names != [None; 2];
         let id = match USERNAME.iter().find(|it| position(header, it).is_some()) {
             Some(name) => unique(header, name)?.ok_or_else(|| missing(name))?,
             None if is_english => return Err(NO_USERNAME.to_owned()),
@@ -213,8 +234,16 @@ fn blackboard(header: &[String], rows: &[Row]) -> Option<Result<Layout, String>>
             // The download checks this guess: a row gets a mark only if its cell names a submission.
             None => 2,
         };
-        let layout = Layout::new(Platform::Blackboard, id, assignments);
+        let mut layout = Layout::new(Platform::Blackboard, id, assignments);
         check_order(&layout, header, id)?;
+        layout.name = if is_english {
+            names.into_iter().flatten().collect()
+        } else {
+            vec![1, 0]
+        };
+        let student_id = position(header, "Student ID").or((!is_english).then_some(id + 1));
+        let first = layout.assignments[0].column;
+        layout.personal.extend(student_id.filter(|it| *it < first));
         Ok(layout)
     })
 }
@@ -229,10 +258,10 @@ fn names_other_students(rows: &[Row], column: usize, later: usize) -> bool {
     })
 }
 
-/// Reads `100`, `12,5` or `1,000.00`. Refuses `1,000`, whose meaning depends on the country.
+/// Reads `100`, `12,5` or `1,000.00`.
 pub(super) fn points(text: &str) -> Option<f64> {
     let (whole, fraction) = text.rsplit_once(['.', ',']).unwrap_or((text, "0"));
     let whole = whole.replace(['.', ','], "");
-    let is_clear = is_number(&whole) && is_number(fraction) && fraction.len() != 3;
-    is_clear.then(|| format!("{whole}.{fraction}").parse().ok())?
+    (is_number(&whole) && is_number(fraction))
+        .then(|| format!("{whole}.{fraction}").parse().ok())?
 }

@@ -1,6 +1,6 @@
 //! Finds the columns of Moodle's grading worksheet, whose names are translated.
 //!
-//! Moodle imports columns by name, and so do we in the languages that we know. In the others, a
+//! Moodle imports columns by name, and so do we in English. In other languages, a
 //! column's place counts only if the cells and the other names leave no doubt about it.
 
 use std::collections::BTreeSet;
@@ -11,77 +11,12 @@ use super::layout::{
 use super::sheet::Row;
 use crate::grade::names::Platform;
 
-/// The names of the columns in one language.
-struct Names {
-    id: &'static str,
-    student: &'static str,
-    status: &'static str,
-    grade: &'static str,
-    maximum: &'static str,
-    changed: &'static str,
-    comments: &'static str,
-}
-
-const LANGUAGES: [Names; 4] = [
-    Names {
-        id: "Identifier",
-        student: "Full name",
-        status: "Status",
-        grade: "Grade",
-        maximum: "Maximum grade",
-        changed: "Last modified (grade)",
-        comments: "Feedback comments",
-    },
-    Names {
-        id: "Identifiant",
-        student: "Nom complet",
-        status: "Statut",
-        grade: "Note",
-        maximum: "Note maximale",
-        changed: "Dernière modification (note)",
-        comments: "Feedback par commentaires",
-    },
-    Names {
-        id: "ID",
-        student: "Vollständiger Name",
-        status: "Status",
-        grade: "Bewertung",
-        maximum: "Bestwertung",
-        changed: "Zuletzt geändert (Bewertung)",
-        comments: "Feedback als Kommentar",
-    },
-    Names {
-        id: "Identificador",
-        student: "Nombre completo",
-        status: "Estado",
-        grade: "Calificación",
-        maximum: "Calificación máxima",
-        changed: "Última modificación (calificación)",
-        comments: "Comentarios de retroalimentación",
-    },
-];
-
-/// The names of the column that tells a draft, in the languages of `DRAFT`.
+/// The names of the column "Status" in several languages.
 const STATUS: [&str; 6] = ["Status", "Estado", "Estatus", "État", "Stato", "Statut"];
-/// How "Draft (not submitted)" begins in several languages. "Concept" alone could name a group.
-const DRAFT: [&str; 9] = [
-    "Draft (",
-    "Borrador (",
-    "Bozza (",
-    "Brouillon (",
-    "Concept (nog niet ingestuurd)",
-    "Entwurf (",
-    "Kladwerk (",
-    "Rascunho (",
-    "Trabalho em curso (",
-];
-/// "Maximum grade" in the languages of `DRAFT` that are not in `LANGUAGES`.
-const MAXIMUM: [&str; 4] = [
-    "Maximaal cijfer",
-    "Nota máxima",
-    "Notă maximă",
-    "Valutazione massima",
-];
+/// One of these names is not enough to tell the language, because a teacher may have chosen it.
+const ENGLISH: [&str; 3] = ["Grade", "Maximum grade", "Last modified (grade)"];
+/// What sites call the grade instead.
+const GRADE: [&str; 4] = ["Mark", "Marks", "Points", "Score"];
 const BRACKETS: [char; 2] = [')', '）'];
 /// How our comment begins and ends. Any other comment is the teacher's.
 pub(super) const COMMENT: (&str, &str) =
@@ -103,8 +38,8 @@ pub(super) fn recognize(top: &Row, rows: &[Row]) -> Option<Result<Layout, String
     if participant(top).is_some() || header.len() < 4 || !cells.any(|it| numbered(it).is_some()) {
         return None;
     }
-    let columns = if let Some(names) = LANGUAGES.iter().find(|it| it.is_language_of(header)) {
-        names.find(header, rows)
+    let columns = if ENGLISH.iter().filter_map(|it| position(header, it)).count() > 1 {
+        by_name(header, rows)
     } else {
         let changed = last_change(header, rows)?;
         let students = students(rows, changed);
@@ -118,85 +53,31 @@ pub(super) fn recognize(top: &Row, rows: &[Row]) -> Option<Result<Layout, String
     Some(columns.and_then(|it| check(header, rows, &it)))
 }
 
-impl Names {
-    /// One name is not enough, because a teacher may have chosen it.
-    fn is_language_of(&self, header: &[String]) -> bool {
-        let found = [
-            position(header, self.grade),
-            position(header, self.maximum),
-            self.changed(header),
-        ];
-        found.iter().flatten().count() > 1
+fn by_name(header: &[String], rows: &[Row]) -> Result<Columns, String> {
+    let [grade, maximum, changed] = ENGLISH.map(|it| unique(header, it));
+    let changed = changed?.ok_or_else(|| missing(ENGLISH[2]))?;
+    let (mut grade, mut maximum, rows) = (grade?, maximum?, students(rows, changed));
+    if position(header, "Scale").is_some() && maximum.is_none() {
+        return Err(not_in_points(ENGLISH[0], "a scale"));
     }
-
-    /// The brackets are enough, because an old encoding may have garbled the rest.
-    fn changed(&self, header: &[String]) -> Option<usize> {
-        let end = format!("({})", self.grade.to_lowercase());
-        position(header, self.changed).or_else(|| {
-            header
-                .iter()
-                .rposition(|it| it.to_lowercase().ends_with(&end))
-        })
+    if unique(header, "Identifier")?.is_some_and(|it| it > 0) {
+        return Err(format!("must begin with \"Identifier\". {RESTORE}"));
     }
-
-    /// A site may have its own name for the grade, such as "Mark". That column comes just before the
-    /// maximum, and no other one after the status may look like it.
-    fn renamed_grade(&self, header: &[String], rows: &[&Row]) -> Option<usize> {
-        let maximum = position(header, self.maximum)?;
-        let status = header.iter().position(|it| is_status(it)).unwrap_or(0);
-        let is_moodles = |name: &str| {
-            ["Group", "Grup", "Marker"]
-                .iter()
-                .any(|it| name.starts_with(it))
-        };
-        (status + 1..maximum)
-            .find(|it| has_marks(rows, *it) && !is_moodles(&header[*it]))
-            .filter(|it| it + 1 == maximum)
-    }
-
-    fn find(&self, header: &[String], rows: &[Row]) -> Result<Columns, String> {
-        let changed = self.changed(header).ok_or_else(|| missing(self.changed))?;
-        let grade = unique(header, self.grade)?
-            .or_else(|| self.renamed_grade(header, &students(rows, changed)))
-            .ok_or_else(|| missing(self.grade))?;
-        unique(header, &header[changed])?;
-        if unique(header, self.id)?.is_some_and(|it| it > 0) {
-            return Err(format!("must begin with \"{}\". {RESTORE}", self.id));
-        }
-        // Moodle exports the status whenever it exports "Last modified (submission)".
-        let stem = header[changed].split('(').next().unwrap_or("");
-        let dates = header.iter().filter(|it| it.starts_with(stem));
-        if dates.count() > 1 && !header.iter().any(|it| is_status(it)) {
-            return Err(missing(self.status));
-        }
-        // A site may have its own name for the maximum, which still has the word for the grade.
-        let renamed = Some(grade + 1).filter(|it| *it < changed && repeats(header, *it, grade));
-        let maximum = match unique(header, self.maximum)? {
-            None if position(header, "Scale").is_some() => {
-                return Err(not_in_points(&header[grade], "a scale"));
-            }
-            None => (renamed.filter(|it| is_maximum(&students(rows, changed), *it))).ok_or_else(
-                || missing(self.maximum) + ". The assignment must be graded in points",
-            )?,
-            Some(column) => column,
-        };
-        // The translations of this name vary, but they keep the words for feedback and comments.
-        let is_variant = |column: &usize| {
-            let name = header
-                .get(*column)
-                .map_or(String::new(), |it| it.to_lowercase());
-            let has = |parts: &[&str]| parts.iter().any(|it| name.contains(it));
-            has(&["feedback", "retro", "rétro"]) && has(&["omment", "oment"])
-                || rows.iter().any(|it| is_our_comment(it.cell(*column)))
-        };
-        let comments = unique(header, self.comments)?.or(Some(changed + 1).filter(is_variant));
-        Ok(Columns {
-            grade,
-            maximum,
-            changed,
-            comments,
-        })
-    }
+    // A site may have its own names, and a language may have translated only those that all of
+    // Moodle uses. Any other column in their place may be the teacher's.
+    let is_translated = position(header, "Full name").is_none() && !is_status(&header[1]);
+    let before = maximum.and_then(|it| it.checked_sub(1));
+    grade = grade.or(before
+        .filter(|it| has_marks(&rows, *it) && (is_translated || GRADE.contains(&&*header[*it]))));
+    let grade = grade.ok_or_else(|| missing(ENGLISH[0]))?;
+    maximum = maximum.or(Some(grade + 1)
+        .filter(|it| *it < changed && repeats(header, *it, grade) && is_maximum(&rows, *it)));
+    Ok(Columns {
+        grade,
+        maximum: maximum.ok_or_else(|| missing(ENGLISH[1]))?,
+        changed,
+        comments: unique(header, "Feedback comments")?,
+    })
 }
 
 /// Finds the columns without knowing their names. Moodle exports the grade, then the maximum,
@@ -227,7 +108,10 @@ fn deduce(header: &[String], rows: &[&Row], changed: usize) -> Result<Columns, S
         // Moodle has one that can be empty: the online text, which follows a date.
         let is_later = |column: usize| column > maximum && !header[column - 1].contains(BRACKETS);
         let has_moved = |it| has_marks(it) && repeats(header, changed, it);
+        let word = header[changed].rsplit(['(', '（']).next().unwrap_or("");
+        let word = word.trim_end_matches(BRACKETS).to_lowercase();
         maximum + 1 < changed
+            && !header[maximum].to_lowercase().contains(&word)
             && !(maximum..header.len()).any(|it| has_moved(it) || repeats(header, maximum, it))
             && !others.any(|it| it + 1 == grade || is_later(it) || is_named(it) || has_maximum(it))
     };
@@ -279,7 +163,28 @@ fn check(header: &[String], rows: &[Row], columns: &Columns) -> Result<Layout, S
         id: String::new(),
         maximum: maximum.to_owned(),
     };
+    let is_dated = |column: &usize| {
+        let has_dates = rows.iter().all(|it| is_date(it.cell(*column)));
+        *column != columns.changed && header[*column].contains(BRACKETS) && has_dates
+    };
+    let submitted = (0..header.len()).rfind(is_dated);
+    let status = status(header, &rows, columns.grade)?;
+    // Moodle exports the status whenever it exports "Last modified (submission)".
+    if submitted.is_some() && status.is_none() {
+        return Err(missing("Status"));
+    }
+    let name = position(header, "Full name").unwrap_or(usize::from(status != Some(1)));
+    let personal = (0..status.unwrap_or(columns.grade)).filter(|it| !is_group(&header[*it]));
+    // In any language, this column is the last before the dates.
+    let placed = submitted.unwrap_or(columns.changed).saturating_sub(1);
+    let is_word = |it: &&Row| it.cell(placed).chars().all(char::is_alphabetic);
+    let placed = Some(placed).filter(|it| *it > columns.maximum && rows.iter().all(is_word));
     Ok(Layout {
+        name: vec![name],
+        personal: personal.collect(),
+        status,
+        is_changeable: position(header, "Grade can be changed").or(placed),
+        submitted,
         comments: columns.comments,
         ..Layout::new(Platform::Moodle, 0, vec![assignment])
     })
@@ -287,12 +192,13 @@ fn check(header: &[String], rows: &[Row], columns: &Columns) -> Result<Layout, S
 
 /// "Last modified (grade)" has brackets in any language, and a date or a dash in each row.
 fn last_change(header: &[String], rows: &[Row]) -> Option<usize> {
-    let is_date = |cell: &str| {
-        cell.ends_with('-') || cell.contains(char::is_numeric) && points(cell).is_none()
-    };
     (0..header.len()).rfind(|&column| {
         header[column].contains(BRACKETS) && rows.iter().any(|it| is_date(it.cell(column)))
     })
+}
+
+fn is_date(cell: &str) -> bool {
+    cell.ends_with('-') || cell.contains(char::is_numeric) && points(cell).is_none()
 }
 
 /// The rows that Moodle has exported.
@@ -324,29 +230,56 @@ pub(super) fn is_our_comment(cell: &str) -> bool {
     cell.starts_with(COMMENT.0) && cell.ends_with(COMMENT.1)
 }
 
-/// Whether this row's status says that the student has not submitted the files yet. The columns
-/// after the `grade` may have any text, so they count only if they are named after the status.
-pub(super) fn is_draft(header: &[String], row: &Row, grade: usize) -> bool {
-    let columns = (0..header.len()).filter(|it| *it < grade || is_status(&header[*it]));
-    let mut cells = columns.map(|it| row.cell(it));
-    cells.any(|cell| DRAFT.iter().any(|it| cell.starts_with(it)))
+/// Finds the column "Status" by its name, by the dashes that recent versions append, or by its
+/// contents: one of four states in each row.
+fn status(header: &[String], rows: &[&Row], grade: usize) -> Result<Option<usize>, String> {
+    if let Some(column) = header.iter().position(|it| is_status(it)) {
+        return unique(header, &header[column]);
+    }
+    let states = |column: usize| {
+        rows.iter()
+            .map(|it| state(it.cell(column)))
+            .collect::<BTreeSet<_>>()
+    };
+    let is_words =
+        |it: &&str| !it.is_empty() && !it.contains(|it: char| it.is_numeric() || it == '@');
+    let fits = |column: &usize| {
+        let states = states(*column);
+        let is_other = is_group(&header[*column]) || header[*column] == "Full name";
+        states.len() <= 4 && states.iter().all(is_words) && !is_other
+    };
+    let has_dashes = |column: &usize| rows.iter().any(|it| it.cell(*column).contains(" -  -"));
+    // The names come first, unless the marking is anonymous.
+    let fitting: Vec<_> = (grade.saturating_sub(1).clamp(1, 2)..grade)
+        .filter(fits)
+        .collect();
+    let drafts = fitting
+        .iter()
+        .find(|it| states(**it).into_iter().any(is_draft));
+    match ((1..grade).find(has_dashes), drafts) {
+        (None, Some(column)) if fitting.len() > 1 => Err(format!(
+            "does not tell whether \"{}\" is the status. Download it in English",
+            header[*column]
+        )),
+        (dashed, _) => Ok(dashed.or(fitting.first().copied())),
+    }
 }
 
-/// Whether a column has the name "Group", in one of the languages of `DRAFT`.
+/// A status without what Moodle appends to it, such as " - 2 days late".
+pub(super) fn state(status: &str) -> &str {
+    status.split(" -").next().unwrap_or(status).trim()
+}
+
+/// Of all states, only "Draft (not submitted)" ends with a bracket, whatever the language.
+pub(super) fn is_draft(state: &str) -> bool {
+    state.ends_with(BRACKETS)
+}
+
+/// Whether a column has the name "Group", in one of several languages.
 pub(super) fn is_group(name: &str) -> bool {
     ["Group", "Groep", "Grup"]
         .iter()
         .any(|it| name.starts_with(it))
-}
-
-pub(super) fn is_full_name(name: &str) -> bool {
-    (LANGUAGES.iter()).any(|it| it.student.eq_ignore_ascii_case(name))
-}
-
-/// Whether `DRAFT` has this header's language. Too many others share the names in `STATUS`.
-pub(super) fn knows_drafts(header: &[String]) -> bool {
-    LANGUAGES.iter().any(|it| it.is_language_of(header))
-        || MAXIMUM.iter().any(|it| position(header, it).is_some())
 }
 
 /// The number of a row that begins with `Participant 57` or `Teilnehmer/in57`.

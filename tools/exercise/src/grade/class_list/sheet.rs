@@ -3,19 +3,18 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
+use chardetng::{EncodingDetector, Iso2022JpDetection, Utf8Detection};
 use csv_core::{ReadFieldResult, ReaderBuilder};
-
-type Encode = fn(u16) -> [u8; 2];
+use encoding_rs::{Encoding, UTF_16BE, UTF_16LE};
 
 const BYTE_ORDER_MARK: &[u8] = "\u{feff}".as_bytes();
 
 #[derive(Debug)]
 pub(crate) struct Sheet {
     /// The file, with UTF-16 converted to UTF-8. In other encodings, the separators are ASCII too,
-    /// so there is no need to know which it is.
+    /// and decoding a whole file could change bytes.
     bytes: Vec<u8>,
-    /// Encodes a code unit, if the file is in UTF-16.
-    utf16: Option<Encode>,
+    encoding: &'static Encoding,
     separator: u8,
     pub(crate) rows: Vec<Row>,
 }
@@ -37,34 +36,29 @@ impl Row {
 impl Sheet {
     /// The file as it would be with each possible separator.
     pub(crate) fn readings(file: &[u8]) -> Result<Vec<Self>, &'static str> {
-        let all: Option<_> = b",;\t".iter().map(|it| Self::parse(file, *it)).collect();
-        all.ok_or("is not a text file. If it is a workbook, save it as CSV")
-    }
-
-    fn parse(file: &[u8], separator: u8) -> Option<Self> {
-        let (bytes, utf16): (_, Option<Encode>) = match file {
-            [0xFF, 0xFE, ..] | [_, 0, ..] => (
-                from_utf16(file, u16::from_le_bytes)?,
-                Some(u16::to_le_bytes),
-            ),
-            [0xFE, 0xFF, ..] | [0, ..] => (
-                from_utf16(file, u16::from_be_bytes)?,
-                Some(u16::to_be_bytes),
-            ),
-            _ => (file.to_vec(), None),
+        let encoding = Encoding::for_bom(file).map_or_else(|| guess(file), |it| it.0);
+        let bytes = if encoding.is_ascii_compatible() {
+            Some(file.to_vec())
+        } else {
+            let text = encoding.decode_without_bom_handling_and_without_replacement(file);
+            text.map(|it| it.as_bytes().to_vec())
         };
-        (!bytes.contains(&0)).then(|| Sheet {
-            rows: rows(&bytes, separator),
-            bytes,
-            utf16,
+        let bytes = (bytes.filter(|it| !it.contains(&0))).ok_or(
+            "is not a text file, or is in UTF-16 without a byte-order mark. In a spreadsheet, save it as CSV",
+        )?;
+        let sheet = |separator| Sheet {
+            rows: rows(&bytes, separator, encoding),
+            bytes: bytes.clone(),
+            encoding,
             separator,
-        })
+        };
+        Ok(b",;\t".map(sheet).into())
     }
 
     /// Fails if the last cell begins with a quotation mark that is never closed.
     pub(crate) fn check_quotes(&self) -> Result<(), String> {
         let longer = [&self.bytes[..], b"\nrow"].concat();
-        match rows(&longer, self.separator).len() {
+        match rows(&longer, self.separator, self.encoding).len() {
             row if row == self.rows.len() => {
                 Err(format!("has an unclosed quotation mark in row {row}"))
             }
@@ -87,12 +81,14 @@ impl Sheet {
             file.extend(field(text, self.separator, is_quoted).bytes());
         }
         file.extend(&self.bytes[copied..]);
-        match self.utf16 {
-            Some(encode) => (String::from_utf8_lossy(&file).encode_utf16())
-                .flat_map(encode)
-                .collect(),
-            None => file,
-        }
+        // `encoding_rs` does not write UTF-16.
+        let encode = match self.encoding {
+            it if it == UTF_16LE => u16::to_le_bytes,
+            it if it == UTF_16BE => u16::to_be_bytes,
+            _ => return file,
+        };
+        let text = String::from_utf8_lossy(&file);
+        text.encode_utf16().flat_map(encode).collect()
     }
 
     /// A row of a new file, with commas unless this one has semicolons.
@@ -111,15 +107,16 @@ fn field(text: &str, separator: u8, is_quoted: bool) -> String {
     }
 }
 
-fn from_utf16(file: &[u8], decode: fn([u8; 2]) -> u16) -> Option<Vec<u8>> {
-    let (pairs, []) = file.as_chunks() else {
-        return None;
-    };
-    let units: Vec<_> = pairs.iter().copied().map(decode).collect();
-    String::from_utf16(&units).ok().map(String::into_bytes)
+/// Excel saves CSV in the older encoding of the computer's language.
+fn guess(file: &[u8]) -> &'static Encoding {
+    let mut detector = EncodingDetector::new(Iso2022JpDetection::Deny);
+    detector.feed(file, true);
+    detector.guess(None, Utf8Detection::Allow)
 }
 
-fn rows(bytes: &[u8], separator: u8) -> Vec<Row> {
+fn rows(bytes: &[u8], separator: u8, encoding: &'static Encoding) -> Vec<Row> {
+    // For UTF-16, this is UTF-8.
+    let encoding = encoding.output_encoding();
     let mut reader = ReaderBuilder::new().delimiter(separator).build();
     let (mut rows, mut row) = (Vec::new(), Row::default());
     let (mut cell, mut length) = (vec![0; bytes.len() + 1], 0);
@@ -131,9 +128,7 @@ fn rows(bytes: &[u8], separator: u8) -> Vec<Row> {
         match result {
             ReadFieldResult::InputEmpty => {}
             ReadFieldResult::Field { record_end } => {
-                // Excel's older Western encoding has the letters of Latin-1.
-                let latin = |_| cell[..length].iter().copied().map(char::from).collect();
-                let text = String::from_utf8(cell[..length].to_vec()).unwrap_or_else(latin);
+                let (text, _) = encoding.decode_without_bom_handling(&cell[..length]);
                 row.cells.push(text.trim().to_owned());
                 // The reader has consumed the byte that ends the cell, unless the file ends here.
                 row.spans.push(start..at - read.min(1));

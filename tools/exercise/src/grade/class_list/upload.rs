@@ -1,4 +1,4 @@
-//! Writes the file that the platform imports.
+//! Writes the file that the platform imports, and accounts for every student in it.
 //!
 //! The rule: a cell changes only to a final mark. Anything else stays out of the file, because
 //! Moodle would import `?` as 0.
@@ -6,6 +6,7 @@
 use std::collections::BTreeMap;
 
 use super::moodle::{COMMENT, is_our_comment};
+use super::status::Status;
 use super::{ClassList, Platform, layout};
 
 /// What grading says about a student.
@@ -18,66 +19,135 @@ pub(crate) enum Mark {
     NotGraded,
 }
 
+/// Where the files of a student, or those of their group, come from.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Source {
+    Platform,
+    Mail,
+    Partner,
+}
+
+/// The marks by row.
+pub(crate) type Marks = BTreeMap<usize, (Source, Mark)>;
+
+/// The file for the platform, and what the teacher must know about it.
+#[derive(Debug)]
+pub(crate) struct Upload {
+    pub(crate) file: Vec<u8>,
+    /// These lines account for every student.
+    pub(crate) report: Vec<String>,
+    /// Whether all work that was handed in has a mark, or is excused.
+    pub(crate) is_complete: bool,
+}
+
 impl ClassList {
-    /// Returns the file with these `marks`, by row, and lines that tell the teacher what it has.
-    pub(crate) fn fill(&self, marks: &BTreeMap<usize, Mark>) -> (Vec<u8>, Vec<String>) {
+    pub(crate) fn fill(&self, marks: &Marks) -> Upload {
         let column = self.assignment.column;
-        let mut cells = BTreeMap::new();
-        let mut exceptions = BTreeMap::<_, Vec<_>>::new();
+        let uploads = marks.iter().filter(|it| it.1.0 == Source::Platform);
+        let (submitted, is_in_doubt) = self.submitted(&uploads.map(|it| *it.0).collect());
+        let locked = self.locked();
+        let (mut cells, mut marked, mut others) = (BTreeMap::new(), 0, 0);
+        let [mut changes, mut left, mut unchanged] = [const { BTreeMap::<_, Vec<_>>::new() }; 3];
         for (at, row, _) in self.students() {
             let who = row.cells[..row.cells.len().min(self.layout.id.max(1) + 1)].join(" ");
-            let mut report = |what, detail: &str| {
-                exceptions
-                    .entry(what)
-                    .or_default()
-                    .push(format!("{who}{detail}"));
-            };
-            let old = row.cell(column);
-            match marks.get(&at) {
-                _ if layout::is_excused(old) => report("Unchanged, excused", ""),
-                None | Some(Mark::NotHandedIn) => report("Unchanged, not handed in", ""),
-                Some(Mark::Draft) => report("Unchanged, only a draft", ""),
-                Some(Mark::NotGraded) => report("Unchanged, NOT GRADED", ""),
-                Some(Mark::Share(share, summary)) => {
+            let (old, is_submitted) = (row.cell(column), submitted.contains(&at));
+            let mark = marks.get(&at);
+            let has_work = matches!(mark, Some((_, Mark::Share(..) | Mark::NotGraded)));
+            others += usize::from(has_work && !is_submitted);
+            let (lines, why) = match mark {
+                _ if self.is_excused(at) => (&mut unchanged, "excused"),
+                _ if is_in_doubt && is_submitted => (
+                    &mut left,
+                    "those with files differ in their status. Download both again, in English",
+                ),
+                Some((_, Mark::NotGraded)) => (&mut left, "not graded"),
+                Some((source, Mark::Share(share, summary)))
+                    if *source != Source::Partner || !is_submitted =>
+                {
+                    let mut note = |what, detail: &str| {
+                        changes
+                            .entry(what)
+                            .or_default()
+                            .push(format!("{who}{detail}"));
+                    };
                     let new = self.spelled(share * self.maximum);
                     if old.contains(char::is_numeric) && layout::points(old) != layout::points(&new)
                     {
-                        report("Replaced an earlier mark", &format!(", {old} with {new}"));
+                        note("Replaced an earlier mark", &format!(", {old} with {new}"));
                     }
                     cells.insert((at, column), new);
-                    let Some(comments) = self.layout.comments else {
-                        continue;
-                    };
-                    let (comment, (start, end)) = (row.cell(comments), COMMENT);
-                    if comment.is_empty() || is_our_comment(comment) {
-                        cells.insert((at, comments), format!("{start}{summary}{end}"));
-                    } else {
-                        report("Kept your comment", "");
+                    if let Some(comments) = self.layout.comments {
+                        let (comment, (start, end)) = (row.cell(comments), COMMENT);
+                        if comment.is_empty() || is_our_comment(comment) {
+                            cells.insert((at, comments), format!("{start}{summary}{end}"));
+                        } else {
+                            note("Kept your comment", "");
+                        }
                     }
+                    if !locked.contains(&at) {
+                        marked += 1;
+                        continue;
+                    }
+                    (
+                        &mut left,
+                        "Moodle skips it where \"Grade can be changed\" says no",
+                    )
                 }
-            }
+                _ if self.status(at) == Status::Draft => (&mut unchanged, "only a draft"),
+                Some((Source::Platform, Mark::Draft)) => (
+                    &mut left,
+                    "has files, but they or a partner have not submitted. If that has changed, \
+                     download both again",
+                ),
+                _ if is_submitted => (
+                    &mut left,
+                    "submitted, but their files are not in the folder",
+                ),
+                _ if self.layout.platform == Platform::Canvas => (
+                    &mut unchanged,
+                    "no files of their own (in a group assignment, Canvas gives them the group's mark)",
+                ),
+                _ if self.status(at) == Status::Unknown => (&mut unchanged, "no files"),
+                _ => (&mut unchanged, "not handed in"),
+            };
+            lines.entry(why).or_default().push(who);
         }
-        let mut lines = vec![format!(
-            "For {:?}: {} of {} rows got a mark in \"{}\", out of {} points.",
-            self.layout.platform,
-            cells.keys().filter(|it| it.1 == column).count(),
-            self.students().count(),
-            self.assignment.name,
-            self.maximum
-        )];
-        if self.layout.platform == Platform::Moodle {
-            lines.push(match self.layout.comments {
-                Some(it) => {
-                    let name = self.sheet.rows[self.layout.header].cell(it);
-                    format!("The comments are in \"{name}\".")
-                }
-                None => "No comments were written: no column is clearly Moodle's for them.".into(),
-            });
+        let mut report = Vec::new();
+        if self.layout.platform == Platform::Moodle && self.layout.comments.is_none() {
+            report.push("No comments were written: no column is clearly Moodle's for them.".into());
         }
-        lines.extend((exceptions.iter()).map(|(what, who)| format!("{what}: {}", who.join("; "))));
-        match self.layout.platform {
-            Platform::Canvas => (self.excerpt(&cells).into_bytes(), lines),
-            _ => (self.sheet.with_cells(&cells), lines),
+        report.extend((changes.iter()).map(|(what, who)| format!("{what}: {}", who.join("; "))));
+        report.push(self.count(submitted.len(), others));
+        let (name, maximum) = (&self.assignment.name, self.maximum);
+        report.push(format!(
+            "{marked} got a mark in \"{name}\", out of {maximum} points."
+        ));
+        for (what, lines) in [("NO MARK", &left), ("unchanged", &unchanged)] {
+            let line = |(why, who): (_, &Vec<_>)| {
+                format!("{} {what}, {why}: {}", who.len(), who.join("; "))
+            };
+            report.extend(lines.iter().map(line));
+        }
+        Upload {
+            file: match self.layout.platform {
+                Platform::Canvas => self.excerpt(&cells).into_bytes(),
+                _ => self.sheet.with_cells(&cells),
+            },
+            report,
+            is_complete: left.is_empty(),
+        }
+    }
+
+    /// Says how many students the platform has `shown` as submitted, and how many `others` have work.
+    fn count(&self, shown: usize, others: usize) -> String {
+        let (platform, all) = (self.layout.platform, self.students().count());
+        let submitted = format!("{platform:?} shows {shown} of {all} students as submitted");
+        match (shown, others) {
+            (0, _) => format!("Of {all} students, {others} have work in the folder."),
+            (_, 0) => format!("{submitted}."),
+            _ => format!(
+                "{submitted}, and there is work by mail or from a partner for {others} more."
+            ),
         }
     }
 

@@ -298,7 +298,7 @@ fn downloads_of_learning_platforms_are_sorted_by_student() {
         ("coxchris_LATE_1234_5678_ready_loop-1.rs", &one),
         ("coxchris_LATE_1234_5679_prediction.rs", &two),
         ("doedora_1235_5680_exercises.zip", "PK"),
-        ("fayfinn_1236_5681_all.zip", "PK"),
+        ("fayfinn_1236_5681_all.tar", "PK"),
         ("fayfinn_1236_5681_all/ready_loop.rs", &one),
         (
             "HW 1_emil_attempt_2026-12-01-09-30-00.txt",

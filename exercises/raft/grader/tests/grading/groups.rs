@@ -1,0 +1,236 @@
+//! Who shares a mark: by Moodle's worksheet, by Canvas's export, or by a teacher's file.
+
+use std::fs;
+
+use super::{QUITS, Teacher};
+
+const HEADER: &str =
+    "Identifier,Full name,Status,Group,Grade,Maximum grade,Last modified (grade)\n";
+const CANVAS: &str = "Student,ID,SIS Login ID,Section,Raft (9)\nPoints Possible,,,,20\n\
+                      \"Berg, Anna\",1001,aberg,A,\n\"Cole, Ben\",1002,bcole,A,\n\
+                      \"Dorn, Cy\",1003,cdorn,A,\n\"Diaz, Zoë\",1004,zdiaz,A,\n";
+
+/// Grades a `run.sh` in each of the `folders`, with the class list and the groups that are not empty.
+#[track_caller]
+fn grade(folders: &[&str], [list, groups]: [&str; 2], code: i32, says: &[&str]) -> Teacher {
+    let files = folders
+        .iter()
+        .map(|it| (format!("{it}/run.sh"), format!("{QUITS}: '{it}'")));
+    let files: Vec<_> = files.collect();
+    let teacher = Teacher::of(&files.iter().map(|it| (&*it.0, &*it.1)).collect::<Vec<_>>());
+    let mut grader = teacher.command("class", &[]);
+    for (option, text) in [("--class-list", list), ("--groups", groups)] {
+        if !text.is_empty() {
+            fs::write(teacher.path(&option[2..]), text).unwrap();
+            grader.args([option, &option[2..]]);
+        }
+    }
+    teacher.expect(grader, code, says);
+    teacher
+}
+
+/// A worksheet in which participants 1 and 2 are in the group `one`, and 3 is in the group `other`.
+fn worksheet(one: &str, other: &str, marks: [&str; 2]) -> String {
+    let [mark, other_mark] = marks;
+    format!(
+        "{HEADER}P 1,Anna Berg,Submitted for grading,{one},{mark},20,-\n\
+         P 2,Ben Cole,Submitted for grading,{one},{mark},20,-\n\
+         P 3,Cy Dorn,No submission,{other},{other_mark},20,-\n"
+    )
+}
+
+#[test]
+fn a_moodle_groups_mark_goes_to_its_members_and_not_to_the_participant_with_its_number() {
+    for (group, folder, other) in [
+        ("Group 1", "Group 1", "Group 12"),
+        ("Lab 2: Group 1", "Lab 2 Group 1", "Lab 1: Group 2"),
+        ("R&D", "Ramp;D", "RD 2"),
+        ("Anna Berg", "Anna Berg", "Blue"),
+        ("Cy Dorn", "Cy Dorn", "Blue"),
+        ("Équipe_🦀", "#U00c9quipe #L01f980", "Équipe 🐍"),
+        ("Team", "Team", "team"),
+    ] {
+        let folder = format!("{folder}_3_assignsubmission_file");
+        let list = worksheet(group, other, ["", ""]);
+        let teacher = grade(
+            &[&folder],
+            [&list, ""],
+            0,
+            &["2 of 3 students", "2 got a mark"],
+        );
+        assert_eq!(
+            teacher.read("upload.csv"),
+            worksheet(group, other, ["0", ""])
+        );
+        assert_eq!(teacher.page(&folder), teacher.page("Ben Cole"));
+    }
+}
+
+#[test]
+fn moodles_groups_must_be_clear_and_a_file_must_agree_with_them() {
+    let folder = ["Group 12_3_assignsubmission_file"];
+    let list = worksheet("Group 12", "Group 1/2", ["", ""]);
+    grade(&folder, [&list, ""], 1, &["files have the same name"]);
+    let list = worksheet("Group 12", "Blue", ["", ""]);
+    grade(&folder, [&list, "Anna Berg,Ben Cole"], 0, &["2 got a mark"]);
+    for groups in ["Anna Berg,Cy Dorn", "Group,Name\nGroup 12,Cy Dorn"] {
+        grade(
+            &folder,
+            [&list, groups],
+            1,
+            &["disagrees with the worksheet"],
+        );
+    }
+    let list = list
+        .replace("Group,", "")
+        .replace("Group 12,", "")
+        .replace("Blue,", "");
+    grade(
+        &folder,
+        [&list, ""],
+        1,
+        &["no submission, such as Group 12"],
+    );
+    let groups = "Group,A,B\nGroup 12,Anna Berg,Ben Cole";
+    grade(&folder, [&list, groups], 0, &["2 got a mark"]);
+}
+
+#[test]
+fn mail_from_one_member_counts_for_a_moodle_group_only_if_the_teacher_says_so() {
+    let list = worksheet("Red", "Blue", ["", ""]).replace("Submitted for grading", "Reopened");
+    let list = list.replace("No submission", "Submitted for grading");
+    let blue = "Blue_1_assignsubmission_file";
+    grade(
+        &[blue, "Anna Berg"],
+        [&list, ""],
+        1,
+        &["not for all of \"Red\""],
+    );
+    grade(
+        &[blue, "Anna Berg"],
+        [&list, "Anna Berg"],
+        0,
+        &["2 got a mark"],
+    );
+    grade(
+        &[blue, "Anna Berg"],
+        [&list, "Anna Berg,Ben Cole"],
+        0,
+        &["3 got a mark"],
+    );
+    grade(&[blue, "Red"], [&list, ""], 0, &["3 got a mark"]);
+}
+
+#[test]
+fn canvas_groups_need_the_right_export_if_a_mark_would_not_reach_the_partners() {
+    let export = "canvas_user_id,group_name\n1001,Pair 1\n1002,Pair 1\n1003,Pair 2\n1004,Pair 2";
+    let uploads = ["pair1_1001_5_all", "pair2_1003_6_all"];
+    let moved = export.replace("3,Pair 2", "3,Pair 1");
+    grade(&uploads, [CANVAS, &moved], 1, &["the sender of pair2_1003"]);
+    let alike = ["bergcole_1001_5_all", "dorncy_1003_6_all"];
+    grade(
+        &alike,
+        [CANVAS, export],
+        1,
+        &["the sender of bergcole_1001"],
+    );
+    let excused = CANVAS.replace("aberg,A,", "aberg,A,EX");
+    grade(&uploads, [&excused, ""], 1, &["may count for partners"]);
+    grade(&uploads, [&excused, export], 0, &["3 got a mark"]);
+    let with_mail = [uploads[0], "cdorn"];
+    grade(&with_mail, [CANVAS, ""], 1, &["may count for partners"]);
+    grade(&with_mail, [CANVAS, export], 0, &["4 got a mark"]);
+    grade(
+        &["berganna_1001_5_all", "cdorn"],
+        [CANVAS, ""],
+        0,
+        &["2 got a mark"],
+    );
+}
+
+#[test]
+fn a_groups_file_is_understood_in_its_usual_forms() {
+    for groups in [
+        "Anna Berg,bcole\nCy Dorn,-\n,\nZoe\u{308} Diaz",
+        "Student 1;Student 2\r\nBerg, Anna;ben  cole",
+        "Pairs\nName\tGruppe\naberg\tTeam Ä1\nbcole\tteam a\u{308}１.\ncdorn\tN/A\nzdiaz\tN/A",
+        "Group,Name\nRed,aberg\nRed,bcole\nBlue,cdorn\nBlue,zdiaz",
+        "name,canvas_user_id,group_name\nA,1001,None\nB,1002,None\nC,1003,\nD,1004,\nE,9,None",
+    ] {
+        let teacher = grade(
+            &["berganna_1001_5_all"],
+            [CANVAS, groups],
+            0,
+            &["2 got a mark"],
+        );
+        assert!(
+            teacher.read("upload.csv").ends_with("bcole,A,0\n"),
+            "{groups}"
+        );
+    }
+}
+
+#[test]
+fn a_groups_file_that_could_mean_two_things_is_refused() {
+    for (groups, says) in [
+        ("aberg,Ben Kole", "has \"Ben Kole\""),
+        ("aberg,Cole", "has \"Cole\""),
+        ("aberg & bcole\ncdorn,zdiaz", "has \"aberg & bcole\""),
+        ("Red,Blue\naberg,cdorn\nbcole,zdiaz", "has \"Red\""),
+        ("aberg\nbcole\n\ncdorn\nzdiaz", "names no group"),
+        ("aberg,bcole\ncdorn,bcole", "\"Cole, Ben\" in two groups"),
+        (
+            "Group,A,B\n1,aberg,bcole\n1,cdorn,zdiaz",
+            "\"1\" in several rows",
+        ),
+        (
+            "Group,1,2\nMember 1,aberg,cdorn\nMember 2,bcole,zdiaz",
+            "\"Member 1\"",
+        ),
+        ("Group,Partner\naberg,bcole", "a student outside"),
+        ("Group,Name\n0,aberg\n0,bcole", "\"0\", which may mean"),
+        (
+            "Group,Name\negen,aberg\negen,bcole\n1,cdorn\n1,zdiaz",
+            "\"egen\", which may mean",
+        ),
+        (
+            "Group,Name\nNull,aberg\nNull,bcole\nRed,cdorn\nRed,zdiaz",
+            "\"Null\", which may mean",
+        ),
+        ("Group,Name\n1,aberg\n,bcole", "with only one member"),
+        (
+            "Group,Name\nPair 1,aberg\nPair1,bcole",
+            "with only one member",
+        ),
+    ] {
+        grade(&["berganna_1001_5_all"], [CANVAS, groups], 1, &[says]);
+    }
+}
+
+#[test]
+fn rows_that_share_a_name_but_not_their_work_get_no_mark_and_no_code_of_the_others() {
+    let groups = "Name,Group\naberg,1\nbcole,1";
+    let says = ["members of \"1\" handed in different work", "0 got a mark"];
+    let teacher = grade(&["aberg", "bcole"], [CANVAS, groups], 1, &says);
+    assert!(!teacher.page("bcole").contains("read l"));
+    let teacher = grade(
+        &["aberg", "bcole"],
+        [CANVAS, "aberg,bcole"],
+        0,
+        &["2 got a mark"],
+    );
+    assert!(teacher.page("bcole").contains("read l"));
+}
+
+#[test]
+fn without_a_class_list_a_member_may_lack_a_folder_only_if_no_folder_is_left_over() {
+    let folders = ["anna", "cole"];
+    grade(
+        &folders,
+        ["", "anna,kole"],
+        1,
+        &["has \"kole\"", "lacks \"cole\""],
+    );
+    let teacher = grade(&folders, ["", "anna,kole\ncole"], 0, &[]);
+    assert_eq!(teacher.page("anna"), teacher.page("kole"));
+}

@@ -1,0 +1,101 @@
+//! What a class list says about each student's submission.
+
+use std::collections::BTreeSet;
+
+use super::{ClassList, layout, moodle};
+use crate::grade::names::Platform;
+
+/// The states, in Moodle's and Blackboard's English, that are submissions and that are none.
+const SUBMITTED: [&str; 2] = ["Submitted for grading", "Needs Grading"];
+const NOT_SUBMITTED: [&str; 3] = ["No submission", "Reopened", "In Progress"];
+/// "No" in the column "Grade can be changed".
+const NO: [&str; 12] = [
+    "No", "Non", "Nein", "Nee", "Nej", "Nei", "Ne", "Nie", "Não", "Nu", "Нет", "否",
+];
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Status {
+    /// Canvas has no status, and Blackboard has one only until there is a mark.
+    Unknown,
+    NotSubmitted,
+    Draft,
+    /// A submission. In other languages than English, it may also be an attempt that is still open.
+    Awaiting,
+}
+
+impl ClassList {
+    /// The platform's words for a row's status, without additions such as " - 2 days late".
+    pub(super) fn state(&self, row: usize) -> &str {
+        let row = &self.sheet.rows[row];
+        match (self.layout.platform, self.layout.status) {
+            (Platform::Blackboard, _) => {
+                let cell = row.cell(self.assignment.column);
+                let words = cell.split(|it: char| it == '(' || it.is_numeric()).next();
+                let is_state =
+                    |it: &&str| it.contains(char::is_alphabetic) && !layout::is_excused(it);
+                words.filter(is_state).unwrap_or("").trim()
+            }
+            (_, column) => column.map_or("", |it| moodle::state(row.cell(it))),
+        }
+    }
+
+    /// Whether files from the platform for this row are no submission.
+    pub(crate) fn is_unsubmitted(&self, row: usize) -> bool {
+        matches!(self.status(row), Status::Draft | Status::NotSubmitted)
+    }
+
+    pub(crate) fn is_excused(&self, row: usize) -> bool {
+        layout::is_excused(self.sheet.rows[row].cell(self.assignment.column))
+    }
+
+    pub(super) fn status(&self, row: usize) -> Status {
+        let state = self.state(row);
+        let date = self
+            .layout
+            .submitted
+            .map(|it| self.sheet.rows[row].cell(it));
+        if moodle::is_draft(state) {
+            Status::Draft
+        } else if NOT_SUBMITTED.contains(&state) || date.is_some_and(|it| it.ends_with('-')) {
+            Status::NotSubmitted
+        } else if state.is_empty() {
+            Status::Unknown
+        } else {
+            Status::Awaiting
+        }
+    }
+
+    /// The rows that the platform shows as submitted. `uploads` are those with files in its download.
+    /// An open attempt has no files, so their state is this language's word for a submission. If they
+    /// have several, this also returns `true`, and any of them may be an open attempt.
+    pub(super) fn submitted(&self, uploads: &BTreeSet<usize>) -> (BTreeSet<usize>, bool) {
+        let awaiting = uploads
+            .iter()
+            .filter(|it| self.status(**it) == Status::Awaiting);
+        let words: BTreeSet<_> = awaiting.map(|it| self.state(*it)).collect();
+        let is_submitted = |row: &usize| match (self.status(*row), self.state(*row)) {
+            (Status::Unknown, _) => uploads.contains(row),
+            (Status::Awaiting, state) => {
+                words.is_empty() || words.contains(state) || SUBMITTED.contains(&state)
+            }
+            (Status::NotSubmitted | Status::Draft, _) => false,
+        };
+        let rows = self.students().map(|it| it.0).filter(is_submitted);
+        let is_known = words.iter().any(|it| SUBMITTED.contains(it));
+        (rows.collect(), words.len() > 1 && !is_known)
+    }
+
+    /// The rows whose marks Moodle may skip. If it has two words there, and neither is known, that
+    /// is any row.
+    pub(super) fn locked(&self) -> BTreeSet<usize> {
+        let cells = self.students().filter_map(|(at, row, _)| {
+            let cell = row.cell(self.layout.is_changeable?);
+            (!cell.is_empty()).then_some((at, cell))
+        });
+        let cells: Vec<_> = cells.collect();
+        let is_known = cells.iter().any(|it| NO.contains(&it.1));
+        let is_mixed = cells.iter().any(|it| it.1 != cells[0].1);
+        let is_locked = |it: &&(usize, &str)| NO.contains(&it.1) || is_mixed && !is_known;
+        cells.iter().filter(is_locked).map(|it| it.0).collect()
+    }
+}

@@ -1,0 +1,110 @@
+//! Compares a download with its class list.
+
+use std::collections::BTreeSet;
+
+use super::class_list::ClassList;
+use super::groups::{self, Group};
+use super::handed_in::Student;
+use super::names::{self, Platform};
+
+/// Decides whose the submissions are, and adds the students who have none. Returns the groups of
+/// the worksheet, if Moodle's folders are theirs.
+pub(super) fn match_rows(
+    list: &ClassList,
+    students: &mut Vec<Student<'_>>,
+) -> Result<Vec<Group>, String> {
+    let of = |platform| {
+        students
+            .iter()
+            .filter(move |it| it.platform == Some(platform))
+    };
+    if let Some(name) = list.assignment_in_files()
+        && let Some(other) =
+            of(Platform::Blackboard).find(|it| end_of_assignment(&it.id, name).is_none())
+    {
+        return Err(format!(
+            "would get the marks in \"{name}\", but {} is named after another assignment. Download \
+             the right files, or choose the right column. If that is the right column, give it the \
+             assignment's name in Blackboard, and export again",
+            other.id
+        ));
+    }
+    // Either all of Moodle's numbers are those of participants, or all are those of groups.
+    let folders: Vec<_> = of(Platform::Moodle).map(|it| (&*it.name, it.row)).collect();
+    let teams = list.teams(&folders)?;
+    let is_of_groups = !teams.is_empty() || !list.numbers_participants(&folders);
+    for it in students.iter_mut().filter(|it| it.platform.is_some()) {
+        it.row.take_if(|_| is_of_groups);
+        it.is_draft = it.row.is_some_and(|row| list.is_unsubmitted(row));
+    }
+    // Work that came by mail takes the place of a draft.
+    let handed_in = students.iter().filter(|it| it.has_handed_in());
+    let rows: BTreeSet<_> = handed_in.filter_map(|it| it.row).collect();
+    students.retain(|it| !it.is_draft || it.row.is_none_or(|row| !rows.contains(&row)));
+    let rows: BTreeSet<_> = students.iter().filter_map(|it| it.row).collect();
+    for (row, _, id) in list.students().filter(|it| !rows.contains(&it.0)) {
+        let name = list.name(row);
+        students.push(Student::new(&name, Some(list.sender(&name, id)), Some(row)));
+    }
+    groups::of_worksheet(&teams, students)
+}
+
+/// Where the user name begins in a `key` from Blackboard, if that begins with this assignment. A
+/// file's name may lack its punctuation, or have that in hexadecimal, as in `Homework201`.
+pub(super) fn end_of_assignment(key: &str, assignment: &str) -> Option<usize> {
+    let escaped = assignment.chars().map(|it| match it {
+        '.' | '-' | '_' | '0'..='9' | 'A'..='Z' | 'a'..='z' | '\u{80}'.. => it.to_string(),
+        _ => format!("{:x}", u32::from(it)),
+    });
+    let spellings = [letters(assignment), letters(&escaped.collect::<String>())];
+    let mut starts = key.rmatch_indices('_').map(|(at, _)| &key[..=at]);
+    let start = starts.find(|it| spellings.contains(&letters(it)))?;
+    // "Raft 1.1" is not "Raft 11".
+    (assignment.contains('.') || !start.contains('.')).then_some(start.len())
+}
+
+/// What any platform keeps of a name.
+pub(super) fn letters(name: &str) -> String {
+    names::words(&names::in_file(name)).concat().to_lowercase()
+}
+
+/// The uploads that Canvas has named after groups, unless it has named most after their senders.
+pub(super) fn of_canvas_groups(list: &ClassList, students: &[Student<'_>]) -> Vec<usize> {
+    let is_personal = |it: &usize| {
+        let Student { name, row, .. } = &students[*it];
+        let own = row.map(|row| list.name(row)).unwrap_or_default();
+        names::words(&own)
+            .iter()
+            .all(|it| letters(name).contains(&letters(it)))
+    };
+    let uploads = (0..students.len()).filter(|it| students[*it].platform == Some(Platform::Canvas));
+    let (personal, mut others): (Vec<_>, Vec<_>) = uploads.partition(is_personal);
+    if others.len() < personal.len() {
+        others.clear();
+    }
+    others
+}
+
+/// Canvas gives one member's mark to a whole group. That fails for mail, and for an excused sender.
+pub(super) fn unknown_partners(list: &ClassList, students: &[Student<'_>]) -> Vec<String> {
+    let has_groups = !of_canvas_groups(list, students).is_empty();
+    let unknown = students.iter().filter(|it| {
+        let is_excused = it.row.is_some_and(|row| list.is_excused(row));
+        has_groups && it.group.is_none() && (it.platform.is_none() || is_excused)
+    });
+    let advice = "may count for partners too. Give Canvas's export of the groups to --groups";
+    unknown.map(|it| format!("{} {advice}", it.id)).collect()
+}
+
+/// A group's upload has the status of its members.
+pub(super) fn find_drafts_of_groups(list: &ClassList, students: &mut [Student<'_>]) {
+    for members in students.chunk_by_mut(Student::works_with) {
+        let is_draft = members
+            .iter()
+            .filter_map(|it| it.row)
+            .any(|it| list.is_unsubmitted(it));
+        for it in members.iter_mut().filter(|it| it.row.is_none()) {
+            it.is_draft = is_draft && it.platform.is_some();
+        }
+    }
+}

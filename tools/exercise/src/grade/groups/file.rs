@@ -1,0 +1,244 @@
+//! Reads the file of `--groups`.
+//!
+//! The rule: each cell below the header is a group's name or names exactly one student. A file that
+//! could mean two things is refused.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::{Group, claim, label_key};
+use crate::grade::class_list::{ClassList, Row, Sheet, folded};
+use crate::grade::download::{letters, of_canvas_groups};
+use crate::grade::handed_in::Student;
+use crate::grade::names::{self, Platform};
+
+/// The titles of a column with the groups' names, and how those of columns with members begin.
+const GROUP: &str = "group groupname group_name pair team groep groupe grupo grupp gruppe gruppo";
+const MEMBER: &str = "email login member name partner student";
+/// The cells that count as empty, and the words with which a name may stand for "no group".
+const EMPTY: &str = " - – — n/a #n/a nogroup";
+const NOBODY: &str = "allein alone aucun blank default einzeln empty false individual keine na nan \
+                      nil no none not null ohne own sans self seul sin single solo tbd unassigned \
+                      ungrouped without";
+
+fn has(list: &str, word: &str) -> bool {
+    let word = folded(word);
+    list.split(' ').any(|it| it == word)
+}
+
+fn is_member_title(cell: &str) -> bool {
+    matches!(names::words(cell)[..], [word] | [word, _] if has(MEMBER, word))
+}
+
+/// Whether a group's name has a number, unlike the placeholders `0` and `-1`.
+fn is_numbered(label: &str) -> bool {
+    label.contains(char::is_numeric) && label != "0" && !label.starts_with('-')
+}
+
+/// Whether this may be a placeholder or a title rather than a group's name.
+fn is_doubtful(label: &str) -> bool {
+    let is_nobody = names::words(label).iter().any(|it| has(NOBODY, it));
+    let is_sign = !label.contains(char::is_alphabetic);
+    (is_nobody || is_sign) && !is_numbered(label) || is_member_title(label)
+}
+
+/// Everybody whom a cell may name: as the class list does, or else as the grader's table does.
+fn called(cell: &str, list: Option<&ClassList>, students: &[Student<'_>]) -> Vec<usize> {
+    let (rows, cell) = (
+        list.map_or(&[][..], |it| it.rows_called(cell)),
+        folded(cell),
+    );
+    let is_called = |it: &Student<'_>| match it.row {
+        Some(row) if !rows.is_empty() => rows.contains(&row),
+        None if list.is_some() => false,
+        _ => [&it.name, &it.id, &it.platform_id]
+            .into_iter()
+            .any(|it| folded(it) == cell),
+    };
+    let places = (0..students.len()).filter(|it| !cell.is_empty() && is_called(&students[*it]));
+    places.collect()
+}
+
+/// The rows below the header, and the columns with the groups' names and with Canvas's ids.
+struct Table {
+    rows: Vec<Row>,
+    label: Option<usize>,
+    canvas_id: Option<usize>,
+}
+
+fn table(file: &[u8], list: Option<&ClassList>, students: &[Student<'_>]) -> Result<Table, String> {
+    let known = |row: &Row| {
+        row.cells
+            .iter()
+            .filter(|it| !called(it, list, students).is_empty())
+            .count()
+    };
+    let readings = Sheet::readings(file)?.into_iter().map(|sheet| {
+        let fit = (
+            sheet.rows.iter().map(known).sum(),
+            sheet.rows.iter().map(|it| it.cells.len()).max(),
+        );
+        (fit, sheet)
+    });
+    // A single column of several names does not say who belongs together.
+    let Some(((1_usize.., Some(2..)) | (1, _), sheet)) = readings.max_by_key(|it| it.0) else {
+        return Err(
+            "names no group of this class. Give each group a row, and each member a cell".into(),
+        );
+    };
+    sheet.check_quotes()?;
+    let mut rows = sheet.rows;
+    rows.retain(|it| it.cells.iter().any(|it| !it.is_empty()));
+    let mut top = rows.iter().take_while(|it| known(it) == 0).enumerate();
+    let header = top.find_map(|(at, Row { cells, .. })| {
+        let label = cells.iter().position(|it| has(GROUP, it));
+        let canvas_id = cells.iter().position(|it| it == "canvas_user_id");
+        let has_titles = at == 0 && cells.iter().all(|it| it.is_empty() || is_member_title(it));
+        (label.is_some() || has_titles).then_some((at + 1, label, canvas_id))
+    });
+    let (first, label, canvas_id) = header.unwrap_or_default();
+    rows.drain(..first);
+    if label.is_none() && known(&rows[0]) == 0 {
+        return Err(unknown(
+            rows[0]
+                .cells
+                .iter()
+                .find(|it| !it.is_empty())
+                .map_or("", |it| it),
+        ));
+    }
+    Ok(Table {
+        rows,
+        label,
+        canvas_id,
+    })
+}
+
+/// Without a class list, this adds the members who have no submission to `students`.
+pub(super) fn read(
+    file: &[u8],
+    list: Option<&ClassList>,
+    students: &mut Vec<Student<'_>>,
+) -> Result<Vec<Group>, String> {
+    let Table {
+        rows,
+        label,
+        canvas_id,
+    } = table(file, list, students)?;
+    let named = list.filter(|_| canvas_id.is_some());
+    let named = named.map_or(Vec::new(), |it| of_canvas_groups(it, students));
+    let (mut groups, handed_in) = (BTreeMap::<_, Group>::new(), students.len());
+    for (at, row) in rows.iter().enumerate() {
+        let mut members = BTreeSet::new();
+        let is_member = |it: &usize| canvas_id.map_or(Some(*it) != label, |id| id == *it);
+        for cell in (0..row.cells.len())
+            .filter(is_member)
+            .map(|it| row.cell(it))
+        {
+            let mut places = called(cell, list, students);
+            if let Some(list) = list.filter(|_| canvas_id.is_some()) {
+                places.retain(|it| students[*it].row == list.row_of(Platform::Canvas, cell));
+            }
+            match places[..] {
+                [place] => drop(members.insert(place)),
+                // Canvas exports the groups of all sections.
+                [] if has(EMPTY, cell) || canvas_id.is_some() && list.is_some() => {}
+                [] if list.is_none() => {
+                    members.insert(students.len());
+                    students.push(Student::new(cell, None, None));
+                }
+                _ => return Err(unknown(cell)),
+            }
+        }
+        let name = label.map_or("", |it| row.cell(it));
+        let mut uploads = named.iter().filter(|it| members.contains(it));
+        if let Some(other) = uploads.find(|it| letters(&students[**it].name) != letters(name)) {
+            return Err(format!(
+                "does not have the sender of {} in a group of that name. Put each student into the \
+                 group that they worked in, and download the submissions and their group set again",
+                students[*other].id
+            ));
+        }
+        let is_alone =
+            name.is_empty() || canvas_id.is_none() && members.len() < 2 && has(EMPTY, name);
+        let key = if canvas_id.is_some() {
+            name.to_owned()
+        } else {
+            label_key(name)
+        };
+        let group = groups.entry((key, is_alone.then_some(at))).or_default();
+        if canvas_id.is_none() && !is_alone {
+            let is_join =
+                !members.is_empty() && !group.members.is_empty() && group.members != members;
+            if is_join && (members.len() > 1 || group.members.len() > 1 && !group.is_joined) {
+                return Err(format!(
+                    "has \"{name}\" in several rows, not all with one member. If each row is a \
+                     group, delete the column with the groups' names. Otherwise, put all members \
+                     of \"{name}\" into one row"
+                ));
+            }
+            (group.label, group.is_joined) = (name.to_owned(), group.is_joined || is_join);
+        }
+        group.members.extend(members);
+    }
+    let mut groups: Vec<_> = groups.into_values().collect();
+    claim(&mut groups, students, label_key)?;
+    // A misspelt name leaves its owner's submission out of the file.
+    let left = (0..handed_in).find(|it| groups.iter().all(|group| !group.all().contains(it)));
+    if let Some((absent, left)) = students
+        .get(handed_in)
+        .zip(left.filter(|_| canvas_id.is_none()))
+    {
+        return Err(format!(
+            "has \"{}\", who has no submission, but lacks \"{}\". Correct the name if it is \
+             misspelt. Otherwise, add a row for each student who works alone, or use --class-list",
+            absent.name, students[left].name
+        ));
+    }
+    check_labels(&groups, list, students).map(|()| groups)
+}
+
+fn unknown(cell: &str) -> String {
+    format!(
+        "has \"{cell}\", which names no student, or several. Give each group a row, and each \
+         member a cell with a login, a mail address or a full name. Delete all else, except for a \
+         column with the groups' names, which needs the header \"Group\". If its letters look \
+         wrong, save the file as \"CSV UTF-8\""
+    )
+}
+
+/// Refuses a name that may join strangers or separate partners, unless a submission confirms it.
+fn check_labels(
+    groups: &[Group],
+    list: Option<&ClassList>,
+    students: &[Student<'_>],
+) -> Result<(), String> {
+    let is_worded = |it: &&Group| it.is_joined && !is_numbered(&it.label);
+    let has_one_word = groups.iter().filter(is_worded).count() == 1;
+    let has_row_per_student =
+        groups.iter().any(|it| it.is_joined) || groups.iter().all(|it| it.members.len() < 2);
+    let is_idle = |it: &Group| !it.members.is_empty() && !it.has_files(students);
+    let may_be_split = has_row_per_student && groups.iter().any(is_idle);
+    for group in groups
+        .iter()
+        .filter(|it| !it.label.is_empty() && it.own.is_empty())
+    {
+        let Group { label, members, .. } = group;
+        let is_outsider = called(label, list, students)
+            .iter()
+            .any(|it| !members.contains(it));
+        let why = if is_outsider && label.contains(char::is_alphabetic) {
+            "which also names a student outside that group. If they are a member, add them. \
+             Otherwise, give the group another name"
+        } else if members.len() > 1 && (is_doubtful(label) || is_worded(&group) && has_one_word) {
+            "which may mean \"no group\". If so, empty those cells, and give each of these \
+             students a row. Otherwise, give the group a name such as \"Group 7\" that no other has"
+        } else if members.len() == 1 && may_be_split && !is_doubtful(label) {
+            "with only one member. If that student works alone, empty the cell. Otherwise, write \
+             the same name beside each member"
+        } else {
+            continue;
+        };
+        return Err(format!("has the group \"{label}\", {why}"));
+    }
+    Ok(())
+}
