@@ -13,7 +13,7 @@ from typing import Any
 
 from prose import without_prose
 
-LANES = {"lint", "interface", "labs", "cross", "test", "deploy", "kv", "teaching", "book"}
+LANES = {"lint", "labs", "cross", "test", "deploy", "kv", "teaching", "book"}
 WHEN = {"always", "asked", "changed"}
 SHARED = {".ci/common.sh", "tools/skip.sh"}
 # These lie in a package's folder, but cannot change what it does.

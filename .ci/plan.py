@@ -3,7 +3,6 @@ with which they last passed. A pass without skips updates .ci/passed; commit tha
 
 Lanes:
   lint       formatting, clippy, API documentation, the scripts' linters, rules for dependencies
-  interface  code that was written for the previous release still compiles
   labs       the two simulators, and the labs' bugs
   cross      the workspace compiles for Windows and macOS; only by name, or with --all
   test       `cargo test` and `cargo test-all`, as in the README; then the demos

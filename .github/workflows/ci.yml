@@ -72,7 +72,7 @@ jobs:
         with:
           key: ${{ matrix.lane }}
           workspaces: |
-            . -> ${{ contains(fromJSON('["lint", "interface", "labs", "cross"]'), matrix.lane) && 'target/background' || 'target' }}
+            . -> ${{ contains(fromJSON('["lint", "labs", "cross"]'), matrix.lane) && 'target/background' || 'target' }}
             raft-kv/clients/rust -> target
       # This comes second so that it is saved first, before rust-cache cleans the target directory.
       - uses: actions/cache@v5
