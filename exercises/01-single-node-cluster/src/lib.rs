@@ -6,7 +6,6 @@
 // The starter code has parameters and imports that are unused until you fill it in.
 #![allow(unused_imports, unused_variables, clippy::unnecessary_wraps)]
 
-pub mod judge; // The book no longer uses this task.
 pub mod prediction;
 pub mod ready_loop;
 pub mod restart;

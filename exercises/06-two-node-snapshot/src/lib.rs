@@ -11,11 +11,6 @@
     clippy::unnecessary_wraps
 )]
 
-pub mod backup; // The book no longer uses this task.
 pub mod cut;
-pub mod everything; // The book no longer uses this task.
 pub mod prediction;
 pub mod story;
-
-// An answer still compiles after the last step of its task has changed its imports to `super`.
-use ch06_two_node_snapshot::small::{Result, node};

@@ -7,8 +7,6 @@
 #![allow(dead_code, unused_imports, unused_mut, unused_variables)]
 
 pub mod lock;
-pub mod once; // The book no longer uses this task.
-pub mod prediction; // The book no longer uses this task.
 pub mod sessions;
 pub mod story;
 

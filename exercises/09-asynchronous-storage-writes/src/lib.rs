@@ -5,8 +5,6 @@
 // A starter has parameters and imports that only the solution uses.
 #![allow(unused_imports, unused_mut, unused_variables)]
 
-pub mod append_thread; // The book no longer uses this task.
-pub mod lost; // The book no longer uses this task.
 pub mod prediction;
 pub mod story;
 pub mod syncing;

@@ -8,5 +8,4 @@
 pub mod backoff;
 pub mod decoder;
 pub mod failover;
-pub mod once; // The book no longer uses this task.
 pub mod prediction;

@@ -5,7 +5,6 @@
 // A starter has parameters, imports and functions that only the solution uses.
 #![allow(dead_code, unused_imports, unused_variables)]
 
-pub mod answers; // The book no longer uses this task.
 pub mod raffle;
 pub mod rate_limit;
 pub mod retries;

@@ -10,4 +10,3 @@ pub mod compaction;
 pub mod payment;
 pub mod revisions;
 pub mod revoke;
-pub mod transfer; // The book no longer uses this task.

@@ -49,7 +49,7 @@ impl Workspace {
         let (mut done, mut all) = (0, 0);
         let chapters = self.chapters.iter().map(|chapter| {
             let title = format!("{} ({})", chapter.title, chapter.page.display());
-            (title, chapter.current_tasks().collect::<Vec<_>>())
+            (title, chapter.tasks_by_level().collect::<Vec<_>>())
         });
         let course = self.course.first().map(|first| {
             let title = format!("Write Raft yourself ({})", first.page.display());
@@ -81,7 +81,7 @@ impl Workspace {
             bank::list();
         }
         say!("\n{done} of {all} done.");
-        let tasks = self.chapters.iter().flat_map(Chapter::current_tasks);
+        let tasks = self.chapters.iter().flat_map(Chapter::tasks_by_level);
         match self.next(tasks.chain(&self.course))? {
             Some(task) => say!("Next: cargo exercise check {}", task.id()),
             None => say!("You have solved them all."),
@@ -200,7 +200,7 @@ impl Workspace {
         );
         // Suggest the first unfinished task after the ones that were checked. If there is none,
         // suggest an earlier unfinished task.
-        let all = || self.chapters.iter().flat_map(Chapter::current_tasks);
+        let all = || self.chapters.iter().flat_map(Chapter::tasks_by_level);
         let is_earlier = |task: &&Task| tasks.iter().all(|done| done.id() != task.id());
         match self.next(all().skip_while(is_earlier).chain(all()))? {
             Some(task) => say!("Next: cargo exercise check {}", task.id()),
@@ -261,11 +261,7 @@ impl Workspace {
         let section = task.section(&page).unwrap_or(&task.about.section);
         say!("{}\n", task.heading());
         say!("You have not started this task yet.\n");
-        if task.about.retired {
-            say!("  1. Read chapter {:02}.", task.chapter);
-        } else {
-            say!("  1. Read \"{section}\" in chapter {:02}.", task.chapter);
-        }
+        say!("  1. Read \"{section}\" in chapter {:02}.", task.chapter);
         say!("     `cargo book` opens the book in your browser.");
         say!("  2. Open {}", task.file().display());
         say!("     and replace each `todo!` with your answer.");

@@ -4,8 +4,7 @@
 //!
 //! - The starter compiles, and the test of each claim reaches a `todo!`.
 //! - The solution passes, also with the import from `super` that the starter may ask for.
-//! - Unless the task is retired, it has stubs. Each passes exactly the claims that it lists, and
-//!   fails at least one.
+//! - It has stubs. Each passes exactly the claims that it lists, and fails at least one.
 //! - The edit of each wrong answer applies to the solution.
 //! - Each wrong answer compiles, fails the claim that it is meant to fail, and passes all earlier
 //!   claims. The failure message explains the misconception.
@@ -13,8 +12,7 @@
 //!   so that `==` always returns true. This shows that a student cannot pass by redefining
 //!   equality.
 //! - The grader recognizes the starter and the solution without knowing their chapter.
-//! - The chapter's pages name the task and contain the section that students should read first,
-//!   unless the task is retired. Then they must not name it.
+//! - The chapter's pages name the task and contain the section that students should read first.
 //! - There is one test for each claim, and the grader can call it.
 //!
 //! One cargo invocation compiles all starters, the next compiles all solutions, the third compiles
@@ -171,10 +169,7 @@ pub(crate) fn verify(
     findings.extend(grade::unrecognized(workspace, tasks)?);
     for chapter in &workspace.chapters {
         for level in LEVELS {
-            if !chapter
-                .current_tasks()
-                .any(|task| task.about.level == level)
-            {
+            if !chapter.tasks.iter().any(|task| task.about.level == level) {
                 findings.push(format!(
                     "chapter {:02}: no task has the level {level}",
                     chapter.number
@@ -258,7 +253,7 @@ fn all<'a>(tasks: &[&'a Task], answer: Answer<'a>) -> Answers<'a> {
     tasks.iter().map(|task| (*task, answer)).collect()
 }
 
-/// Pairs the stubs with their tasks, and reports a current task that has none.
+/// Pairs the stubs with their tasks, and reports a task that has none.
 fn stub_answers<'a>(
     tasks: &[&'a Task],
     stubs: &'a [Vec<Stub>],
@@ -266,7 +261,7 @@ fn stub_answers<'a>(
 ) -> Answers<'a> {
     let mut answers = Answers::new();
     for (&task, stubs) in tasks.iter().zip(stubs) {
-        if stubs.is_empty() && !task.about.retired {
+        if stubs.is_empty() {
             findings.push(format!(
                 "{}: {} needs a stub",
                 task.id(),
@@ -364,18 +359,12 @@ fn read_through(root: &Path, task: &Task, findings: &mut Findings) -> Result<(),
     }
     let command = format!("cargo exercise check {}", task.id());
     let mut pages = catalogue::pages(root)?.into_iter();
-    let offering = pages.find(|page| page.chapter == task.chapter && page.text.contains(&command));
-    if about.retired {
-        if let Some(page) = offering {
-            find(format!("it is retired, but {} still offers it", page.name));
-        }
-        return Ok(());
-    }
+    let is_offered = pages.any(|page| page.chapter == task.chapter && page.text.contains(&command));
     let page = task.page.display();
     if task.section(&text::read(&root.join(&task.page))?).is_none() {
         find(format!("{page} has no section #{}", about.section));
     }
-    if offering.is_none() {
+    if !is_offered {
         find(format!("{page} lacks the command: {command}"));
     }
     Ok(())

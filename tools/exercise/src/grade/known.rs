@@ -152,15 +152,24 @@ pub(crate) fn recognize<'k, 'a>(
         .or_else(|| only(named.iter().filter(|it| it.fits(answer))))
         .or_else(|| only(titled.iter()))
         .or_else(|| of_course.first());
-    let is_in_chapter = |it: &&&Known<'_>| Some(it.task.chapter) == label.chapter;
+    // A task that this repository lacks may share its name with one that it has, so the name
+    // decides only if neither the file's title nor its chapter contradicts it.
+    let has_other_title = titled.is_empty() && answer.lines().any(is_title);
+    let is_in_chapter = |it: &&&Known<'_>| label.chapter.is_none_or(|its| its == it.task.chapter);
     let by_name = || {
-        only(named.iter().filter(is_in_chapter))
-            .or_else(|| only(named.iter()))
-            .or_else(|| only(named.iter().filter(|it| it.is_asked)))
+        let named = named.iter().filter(is_in_chapter);
+        only(named.clone()).or_else(|| only(named.filter(|it| it.is_asked)))
     };
     likely
-        .or_else(|| by_name().filter(|_| label.is_rust))
+        .or_else(|| by_name().filter(|_| label.is_rust && !has_other_title))
         .copied()
+}
+
+/// Whether a line has the form of a starter's first line, such as `//! Write: a lock.`
+fn is_title(line: &str) -> bool {
+    let start = line.trim().split_once(": ");
+    let kind = start.and_then(|it| it.0.strip_prefix("//! "));
+    matches!(kind, Some("Predict" | "Write" | "Break" | "Extend"))
 }
 
 pub(super) fn is_engine(answer: &str) -> bool {

@@ -10,21 +10,19 @@ use super::search::{Answer, listed};
 use crate::check::Workspace;
 
 /// Returns the tasks and stages to grade, in the book's order, and adds notes to `all`. If the
-/// teacher has `named` none, these are the current tasks of the chapters that have an answer.
+/// teacher has `named` none, these are the tasks of the chapters that have an answer.
 pub(super) fn select<'a>(
     workspace: &'a Workspace,
     named: &[&Task],
     all: &mut Submissions<'_>,
 ) -> Vec<&'a Task> {
-    let due: Vec<_> = if named.is_empty() {
+    if named.is_empty() {
         infer(workspace, all)
     } else {
         let tasks = workspace.chapters.iter().flat_map(|it| &it.tasks);
         let tasks = tasks.chain(&workspace.course);
         tasks.filter(|it| contains(named, it)).collect()
-    };
-    note_retired(&due, all);
-    due
+    }
 }
 
 fn infer<'a>(workspace: &'a Workspace, all: &mut Submissions<'_>) -> Vec<&'a Task> {
@@ -42,7 +40,7 @@ fn infer<'a>(workspace: &'a Workspace, all: &mut Submissions<'_>) -> Vec<&'a Tas
             "{file} may be an engine. To grade the course, name its stages"
         ));
     }
-    let tasks = workspace.chapters.iter().flat_map(Chapter::current_tasks);
+    let tasks = workspace.chapters.iter().flat_map(Chapter::tasks_by_level);
     let mut due: Vec<_> = tasks.chain(&workspace.course).collect();
     due.retain(|it| chapters.contains(&it.chapter));
 
@@ -70,24 +68,6 @@ fn infer<'a>(workspace: &'a Workspace, all: &mut Submissions<'_>) -> Vec<&'a Tas
         }
     }
     due
-}
-
-fn note_retired(due: &[&Task], all: &mut Submissions<'_>) {
-    for student in &mut all.students {
-        let tasks = begun(student).map(|it| it.task).filter(|task| {
-            task.about.retired
-                && !contains(due, task)
-                && due.iter().any(|it| it.chapter == task.chapter)
-        });
-        let retired: BTreeSet<_> = tasks.map(Task::id).collect();
-        if !retired.is_empty() {
-            student.notes.push(format!(
-                "answers to retired tasks do not count: {}. They may be from an earlier version of \
-                 the book. To grade them, name their ids",
-                Vec::from_iter(retired).join(", ")
-            ));
-        }
-    }
 }
 
 fn begun<'s, 'a>(student: &'s Student<'a>) -> impl Iterator<Item = &'s Answer<'a>> {

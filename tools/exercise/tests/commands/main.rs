@@ -386,6 +386,25 @@ fn the_error_for_an_unknown_task_lists_the_known_ones() {
 }
 
 #[test]
+fn a_deleted_task_leaves_a_gap_in_the_ids_and_its_progress_still_opens() {
+    let tiny = Tiny::new();
+    let hints = "exercises/.progress/hints.toml";
+    tiny.write(hints, "\"01.triple\" = 2\n");
+    tiny.write("exercises/.progress/done/01.triple.rs", RIGHT);
+    tiny.write("class/anna/double.rs", RIGHT);
+    std::fs::remove_dir_all(tiny.path("exercises/01-tiny/tasks/triple")).expect("a folder");
+    for words in ["check 01.2", "hint 01.2", "grade class 01.1 01.2"] {
+        let (code, said) = tiny.run(words);
+        assert_eq!(code, 2, "{words}: {said}");
+        let known = "chapter 01 has no task `2`. It has: 01.1 (double), 01.3 (quadruple)";
+        assert_says(&said, &[known]);
+    }
+    assert_says(&tiny.run("list").1, &["0 of 2 done"]);
+    assert_says(&tiny.run("hint 01.3").1, &["First hint."]);
+    assert_says(&tiny.read(hints), &["\"01.triple\" = 2"]);
+}
+
+#[test]
 fn unreadable_progress_is_reported_and_not_deleted() {
     let tiny = Tiny::new();
     tiny.write("exercises/.progress/hints.toml", "what");

@@ -8,6 +8,26 @@ const STUBS: &str = "exercises/01-tiny/tasks/double/stubs.toml";
 const CONSTANTS: &str = "[[stubs]]\nbodies = ['0']\npasses = ['zero_stays_zero']\n\
                          [[stubs]]\nbodies = ['20']\npasses = ['ten_is_multiplied']\n";
 
+/// Adds a chapter 02, whose only task is a copy of `double`.
+fn add_second_chapter(tiny: &Tiny) {
+    for file in [
+        "Cargo.toml",
+        "src/double.rs",
+        "tests/double.rs",
+        "tasks/double/task.toml",
+        "tasks/double/starter.rs",
+        "tasks/double/solution.rs",
+    ] {
+        let text = tiny.read(&format!("exercises/01-tiny/{file}"));
+        tiny.write(
+            &format!("exercises/02-tiny/{file}"),
+            &text.replace("ex01", "ex02"),
+        );
+    }
+    tiny.write("book/src/02-tiny.md", "# 02");
+    tiny.write("exercises/02-tiny/src/lib.rs", "pub mod double;");
+}
+
 #[test]
 fn an_answer_that_is_no_better_than_a_stub_earns_nothing() {
     let tiny = Tiny::new();
@@ -87,48 +107,31 @@ fn a_misconception_is_named_only_if_the_failures_single_it_out() {
 }
 
 #[test]
-fn an_answer_that_does_not_count_is_named_and_changes_no_other_mark() {
+fn a_file_of_an_unknown_task_is_not_taken_for_an_answer_because_of_its_name() {
     let tiny = Tiny::new();
-    tiny.replace(
-        "exercises/01-tiny/tasks/triple/task.toml",
-        "minutes",
-        "retired = true\nminutes",
-    );
+    add_second_chapter(&tiny);
+    let other = "pub fn halve(number: u32) -> u32 { number / 2 }\n";
+    let titled = format!("//! Extend: a task that was deleted.\n{other}");
     class(
         &tiny,
         &[
-            ("anna/double.rs", RIGHT),
-            ("ben/triple.rs", &answer("3 * number")),
+            ("anna/02/double.rs", RIGHT),
+            ("ben/02/double.rs", RIGHT),
+            ("ben/triple.rs", &titled),
+            ("chris/02/double.rs", RIGHT),
+            ("chris/02/triple.rs", other),
         ],
     );
-    for tasks in ["", "01"] {
-        let note = "ben: answers to retired tasks do not count: 01.2.";
-        assert_says(&graded(&tiny, tasks).0, &["anna 2/2 - 2 of 4", note]);
-    }
-    let (said, _) = graded(&tiny, "01.2");
-    assert_says(&said, &["ben 2/2"]);
-    assert!(!said.contains("Please check"), "{said}");
+    let (said, _) = graded(&tiny, "");
+    let totals = ["anna 2/2 2 of 2", "ben 2/2 2 of 2", "chris 2/2 2 of 2"];
+    assert_says(&said, &totals);
+    assert_says(&said, &["ben: triple.rs", "chris: 02/triple.rs"]);
 }
 
 #[test]
 fn a_chapter_that_counts_because_of_other_students_is_reported() {
     let tiny = Tiny::new();
-    for file in [
-        "Cargo.toml",
-        "src/double.rs",
-        "tests/double.rs",
-        "tasks/double/task.toml",
-        "tasks/double/starter.rs",
-        "tasks/double/solution.rs",
-    ] {
-        let text = tiny.read(&format!("exercises/01-tiny/{file}"));
-        tiny.write(
-            &format!("exercises/02-tiny/{file}"),
-            &text.replace("ex01", "ex02"),
-        );
-    }
-    tiny.write("book/src/02-tiny.md", "# 02");
-    tiny.write("exercises/02-tiny/src/lib.rs", "pub mod double;");
+    add_second_chapter(&tiny);
     class(
         &tiny,
         &["anna/01/double.rs", "ben/01/double.rs", "ben/02/double.rs"].map(|it| (it, RIGHT)),

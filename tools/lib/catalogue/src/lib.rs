@@ -38,14 +38,14 @@ pub struct Chapter {
     pub title: String,
     /// Its first page, relative to the repository's root.
     pub page: PathBuf,
-    /// All its tasks by number, including the retired ones.
+    /// Its tasks, by number. The numbers may have gaps.
     pub tasks: Vec<Task>,
 }
 
 impl Chapter {
-    /// The tasks that are not retired, from easy to hard.
-    pub fn current_tasks(&self) -> impl Iterator<Item = &Task> {
-        let mut tasks: Vec<_> = self.tasks.iter().filter(|it| !it.about.retired).collect();
+    /// Its tasks, from easy to hard.
+    pub fn tasks_by_level(&self) -> impl Iterator<Item = &Task> {
+        let mut tasks: Vec<_> = self.tasks.iter().collect();
         tasks.sort_by_key(|task| task.about.level);
         tasks.into_iter()
     }
@@ -145,7 +145,6 @@ impl Stage {
                 hints: self.hints,
                 claims: Vec::new(),
                 wrong: Vec::new(),
-                retired: false,
             },
         }
     }
@@ -310,14 +309,14 @@ pub fn choose<'a>(chapters: &'a [Chapter], selector: &str) -> Result<Vec<&'a Tas
         )));
     };
     let Some(task) = task else {
-        return Ok(chapter.current_tasks().collect());
+        return Ok(chapter.tasks_by_level().collect());
     };
     let name = task.replace('-', "_");
     let is_meant = |it: &&Task| it.name == name || task.parse() == Ok(it.about.number);
     let found: Vec<_> = chapter.tasks.iter().filter(is_meant).collect();
     if found.is_empty() {
         let known = chapter
-            .current_tasks()
+            .tasks_by_level()
             .map(|it| format!("{} ({})", it.id(), it.name));
         return Err(Failure::Usage(format!(
             "chapter {number:02} has no task `{task}`. It has: {}",
@@ -415,20 +414,10 @@ mod tests {
     }
 
     #[test]
-    fn a_retired_task_is_chosen_only_by_its_own_id() {
-        let mut chapters = chapters();
-        chapters[0].tasks[1].about.retired = true;
-        for (selector, id) in [("01", "01.1"), ("01.2", "01.2")] {
-            let tasks = choose(&chapters, selector).unwrap();
-            assert_eq!(tasks.iter().map(|it| it.id()).collect::<Vec<_>>(), [id]);
-        }
-    }
-
-    #[test]
     fn tasks_are_ordered_by_level_and_keep_their_ids() {
         let mut chapters = chapters();
         chapters[0].tasks[0].about.level = Level::Hard;
-        let ids: Vec<_> = chapters[0].current_tasks().map(Task::id).collect();
+        let ids: Vec<_> = chapters[0].tasks_by_level().map(Task::id).collect();
         assert_eq!(ids, ["01.2", "01.1"]);
     }
 

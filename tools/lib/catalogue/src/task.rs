@@ -104,9 +104,6 @@ pub struct About {
     /// Answers that the tests must reject.
     #[serde(default)]
     pub wrong: Vec<Wrong>,
-    /// Whether the book no longer sets the task. Its id still works, and answers are still graded.
-    #[serde(default)]
-    pub retired: bool,
 }
 
 /// A task of a chapter, or a stage of the course.

@@ -59,7 +59,7 @@ fn table_of_minutes(root: &Path) -> Result<String, Failure> {
                 "{PAGES}/{name} does not state its duration in minutes"
             ))
         })?;
-        let tasks = chapters.iter().flat_map(Chapter::current_tasks);
+        let tasks = chapters.iter().flat_map(Chapter::tasks_by_level);
         // The section that a task builds on may be on an earlier page than the task.
         let tasks = tasks.filter(|task| text.contains(&format!("exercise check {}", task.id())));
         let work = tasks.map(|task| task.about.minutes).sum();
@@ -83,7 +83,7 @@ fn row(title: &str, read: u32, work: u32) -> String {
 
 fn table_of_misconceptions(chapter: &Chapter) -> String {
     let mut table = "| task | misconception | claim that fails |\n|---|---|---|\n".to_owned();
-    for task in chapter.current_tasks() {
+    for task in chapter.tasks_by_level() {
         let rows = task.about.wrong.iter().map(|wrong| {
             let (misconception, fails) =
                 (cell(&wrong.misconception), cell(claim(task, &wrong.fails)));
