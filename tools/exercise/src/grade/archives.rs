@@ -31,7 +31,8 @@ pub(super) fn outdated(entry: &Entry) -> Option<String> {
             );
         }
     }
-    files().find_map(|file| {
+    let mut unpacked = (!archives.is_empty()).then(files)?;
+    unpacked.find_map(|file| {
         let name = file.file_name().to_string_lossy();
         let mut around = file.path().ancestors().skip(1).filter_map(|it| archives.get(it));
         let nearest = &around.clone().next()?.0;

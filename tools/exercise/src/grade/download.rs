@@ -7,8 +7,8 @@ use super::groups::{self, Group};
 use super::handed_in::Student;
 use super::names::{self, Platform};
 
-/// Decides whose the submissions are, and adds the students who have none. Returns the groups of
-/// the worksheet, if Moodle's folders are theirs.
+/// Matches the submissions to rows, and adds the students who have none. For a Moodle group
+/// assignment, returns the worksheet's groups.
 pub(super) fn match_rows(
     list: &ClassList,
     students: &mut Vec<Student<'_>>,
@@ -49,26 +49,27 @@ pub(super) fn match_rows(
     groups::of_worksheet(&teams, students)
 }
 
-/// Where the user name begins in a `key` from Blackboard, if that begins with this assignment. A
-/// file's name may lack its punctuation, or have that in hexadecimal, as in `Homework201`.
+/// Returns the offset of the user name in a Blackboard `key`, if the key begins with `assignment`.
+/// Blackboard may drop punctuation and spaces, or write them in hexadecimal, as in `Homework201`.
 pub(super) fn end_of_assignment(key: &str, assignment: &str) -> Option<usize> {
     let escaped = assignment.chars().map(|it| match it {
         '.' | '-' | '_' | '0'..='9' | 'A'..='Z' | 'a'..='z' | '\u{80}'.. => it.to_string(),
         _ => format!("{:x}", u32::from(it)),
     });
-    let spellings = [letters(assignment), letters(&escaped.collect::<String>())];
+    let (plain, escaped) = (letters(assignment), letters(&escaped.collect::<String>()));
     let mut starts = key.rmatch_indices('_').map(|(at, _)| &key[..=at]);
-    let start = starts.find(|it| spellings.contains(&letters(it)))?;
+    let start =
+        starts.find(|it| letters(it) == plain || letters(it) == escaped && !it.contains(' '))?;
     // "Raft 1.1" is not "Raft 11".
     (assignment.contains('.') || !start.contains('.')).then_some(start.len())
 }
 
-/// What any platform keeps of a name.
+/// The letters and digits of a name, which survive every platform's renaming.
 pub(super) fn letters(name: &str) -> String {
     names::words(&names::in_file(name)).concat().to_lowercase()
 }
 
-/// The uploads that Canvas has named after groups, unless it has named most after their senders.
+/// Finds the uploads that Canvas named after groups. There are none if most have their sender's name.
 pub(super) fn of_canvas_groups(list: &ClassList, students: &[Student<'_>]) -> Vec<usize> {
     let is_personal = |it: &usize| {
         let Student { name, row, .. } = &students[*it];
@@ -85,7 +86,7 @@ pub(super) fn of_canvas_groups(list: &ClassList, students: &[Student<'_>]) -> Ve
     others
 }
 
-/// Canvas gives one member's mark to a whole group. That fails for mail, and for an excused sender.
+/// Reports marks that Canvas would not pass on to a group: for mailed work, or an excused sender.
 pub(super) fn unknown_partners(list: &ClassList, students: &[Student<'_>]) -> Vec<String> {
     let has_groups = !of_canvas_groups(list, students).is_empty();
     let unknown = students.iter().filter(|it| {
@@ -96,7 +97,7 @@ pub(super) fn unknown_partners(list: &ClassList, students: &[Student<'_>]) -> Ve
     unknown.map(|it| format!("{} {advice}", it.id)).collect()
 }
 
-/// A group's upload has the status of its members.
+/// Marks a group's upload as a draft if any member has not submitted.
 pub(super) fn find_drafts_of_groups(list: &ClassList, students: &mut [Student<'_>]) {
     for members in students.chunk_by_mut(Student::works_with) {
         let is_draft = members

@@ -170,8 +170,7 @@ pub(super) fn grade_class<'a>(
     };
     let mut upload = list.fill(&marks(all, &scores, options));
     if !all.problems.is_empty() {
-        let line =
-            "It is not clear whose some work is: see the first notes under \"Please check\".";
+        let line = "Some work has no clear owner: see the first notes under \"Please check\".";
         upload.report.push(line.to_owned());
     }
     say!("");

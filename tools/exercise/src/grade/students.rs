@@ -101,7 +101,7 @@ impl Class<'_> {
     }
 
     fn row_called(&self, name: &str) -> Option<usize> {
-        let rows = self.list?.rows_called(name);
+        let rows = self.list?.rows_by_name().get(&class_list::folded(name))?;
         rows.first().copied().filter(|_| rows.len() == 1)
     }
 

@@ -34,7 +34,11 @@ fn canvas_gets_only_final_marks() {
     ]);
     let list = "Student,ID,Section,Raft (9)\nPoints Possible,,,20.00\n\
                 Anna,1001,A,@\nBen,1002,A,@\nChris,1003,A,\nDora,1004,A,\n";
-    let says = ["not graded: Chris 1003", "the group's mark): Dora 1004"];
+    let says = [
+        "Of 4 students, 3 have work in the folder.",
+        "not graded: Chris 1003",
+        "the group's mark): Dora 1004",
+    ];
     fills(&teacher, list, &["20", "0"], 1, &says);
 }
 
@@ -199,7 +203,7 @@ fn every_submission_ends_as_a_mark_or_as_a_named_problem_in_any_language() {
                 &[own, "ben/run.sh"],
                 "0",
                 0,
-                "for 1 more. 2 got",
+                "1 more have work by mail or from a partner. 2 got",
             ),
             (
                 [reopened, "2 May", "Ja"],
@@ -237,7 +241,7 @@ fn an_attempt_that_was_reopened_since_the_download_gets_no_mark_in_another_langu
 }
 
 #[test]
-fn blackboard_may_escape_an_assignments_name_but_adds_no_dot() {
+fn blackboard_may_escape_an_assignments_name_but_adds_no_dot_or_blank() {
     let list = "Last Name,First Name,Username,Raft 11 [Total Pts: 5 Score] |9\nBerg,Anna,anna,@\n";
     let upload = |name| format!("{name}_anna_attempt_2026-12-01-09-00-00_run.sh");
     fills(
@@ -247,10 +251,12 @@ fn blackboard_may_escape_an_assignments_name_but_adds_no_dot() {
         0,
         &[],
     );
-    let teacher = Teacher::of(&[(&upload("Raft 1.1"), QUITS)]);
-    fs::write(teacher.path("list.csv"), list).unwrap();
-    let grader = teacher.command("class", &["--class-list=list.csv"]);
-    teacher.expect(grader, 1, &["another assignment"]);
+    for other in ["Raft 1.1", "Raft 2011"] {
+        let teacher = Teacher::of(&[(&upload(other), QUITS)]);
+        fs::write(teacher.path("list.csv"), list).unwrap();
+        let grader = teacher.command("class", &["--class-list=list.csv"]);
+        teacher.expect(grader, 1, &["another assignment"]);
+    }
 }
 
 #[test]

@@ -119,6 +119,12 @@ fn mail_from_one_member_counts_for_a_moodle_group_only_if_the_teacher_says_so() 
         &["3 got a mark"],
     );
     grade(&[blue, "Red"], [&list, ""], 0, &["3 got a mark"]);
+    let no_uploads = list.replace("Submitted for grading", "No submission");
+    for list in [no_uploads.replace(",Group,", ",Ryhmä,"), no_uploads] {
+        grade(&["Anna Berg"], [&list, ""], 1, &["not for all of \"Red\""]);
+        grade(&["Red"], [&list, ""], 0, &["2 got a mark"]);
+        grade(&["Cy Dorn"], [&list, ""], 0, &["1 got a mark"]);
+    }
 }
 
 #[test]

@@ -158,7 +158,6 @@ fn canvas(header: &[String], rows: &[Row]) -> Option<Result<Layout, String>> {
         let mut layout = Layout::new(Platform::Canvas, id, assignments.collect());
         (layout.name, layout.personal) = (names.collect(), ids.collect());
         layout.name.reverse();
-        check_order(&layout, header, personal.into_iter().max().unwrap_or(id))?;
         if points.is_none() && !layout.assignments.is_empty() {
             return Err(
                 "has no row \"Points Possible\". Export it again, and keep that row".into(),
@@ -181,19 +180,6 @@ pub(super) fn personal(header: &[String]) -> Result<Vec<usize>, String> {
     (all.iter())
         .map(|name| unique(header, name)?.ok_or_else(|| missing(name)))
         .collect()
-}
-
-/// Refuses an assignment before the column `personal`, which identifies the student. Folders are
-/// matched only with the cells before the first assignment, so that no mark passes for an id.
-fn check_order(layout: &Layout, header: &[String], personal: usize) -> Result<(), String> {
-    match layout.assignments.first() {
-        Some(it) if it.column <= personal => Err(format!(
-            "has its columns in another order than {:?} exports them: \"{}\" comes before \
-             \"{}\". {RESTORE}",
-            layout.platform, header[it.column], header[personal]
-        )),
-        _ => Ok(()),
-    }
 }
 
 /// `Last Name,First Name,Username,…,Raft [Total Pts: 100 Score] |4711`, perhaps translated.
@@ -221,11 +207,11 @@ fn blackboard(header: &[String], rows: &[Row]) -> Option<Result<Layout, String>>
             return Err(CUT_DOWN.to_owned());
         }
         let names = ["First Name", "Last Name"].map(|it| position(header, it));
-        let is_english = names != [None; 2];
+        let (is_english, first) = (names != [None; 2], assignments[0].column);
         let id = match USERNAME.iter().find(|it| position(header, it).is_some()) {
             Some(name) => unique(header, name)?.ok_or_else(|| missing(name))?,
             None if is_english => return Err(NO_USERNAME.to_owned()),
-            None if (3..assignments[0].column).any(|it| names_other_students(rows, 2, it)) => {
+            None if (3..first).any(|it| names_other_students(rows, 2, it)) => {
                 let name = &header[2];
                 return Err(format!(
                     "does not clearly have the user names in \"{name}\". {RESTORE}"
@@ -234,15 +220,17 @@ fn blackboard(header: &[String], rows: &[Row]) -> Option<Result<Layout, String>>
             // The download checks this guess: a row gets a mark only if its cell names a submission.
             None => 2,
         };
+        if first <= id {
+            let name = &header[first];
+            return Err(format!("has \"{name}\" before the user names. {RESTORE}"));
+        }
         let mut layout = Layout::new(Platform::Blackboard, id, assignments);
-        check_order(&layout, header, id)?;
         layout.name = if is_english {
             names.into_iter().flatten().collect()
         } else {
             vec![1, 0]
         };
         let student_id = position(header, "Student ID").or((!is_english).then_some(id + 1));
-        let first = layout.assignments[0].column;
         layout.personal.extend(student_id.filter(|it| *it < first));
         Ok(layout)
     })

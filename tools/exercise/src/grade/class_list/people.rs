@@ -55,9 +55,9 @@ impl ClassList {
             .join(" ")
     }
 
-    /// The rows that have this id, login, mail address or full name.
-    pub(crate) fn rows_called(&self, name: &str) -> &[usize] {
-        self.rows_by_name.get(&folded(name)).map_or(&[], |it| it)
+    /// Each id, login, mail address and full name, [`folded`], with the rows that have it.
+    pub(crate) fn rows_by_name(&self) -> &BTreeMap<String, Vec<usize>> {
+        &self.rows_by_name
     }
 
     /// The row with the id that the platform has put into a file's name.
@@ -90,12 +90,16 @@ impl ClassList {
         let (header, grade) = (self.header(), self.assignment.column);
         let names: BTreeSet<_> = folders.iter().map(|it| in_file(it.0)).collect();
         let team = |row: usize, column: usize| in_file(self.sheet.rows[row].cell(column));
-        let is_used =
-            |column: &usize| (self.students()).any(|it| names.contains(&team(it.0, *column)));
+        // If all work came by mail, no folder can show which column has the groups.
+        let is_used = |column: &usize| {
+            (self.students()).any(|it| names.is_empty() || names.contains(&team(it.0, *column)))
+        };
         let titled = (0..header.len()).filter(|it| moodle::is_group(&header[*it]));
+        let is_placed = |it: &usize| self.layout.status.map_or(!names.is_empty(), |at| *it > at);
         let placed = (grade.saturating_sub(2)..grade)
-            .filter(|it| Some(*it) > self.layout.status && !self.layout.name.contains(it));
-        let Some(column) = titled.chain(placed).find(is_used) else {
+            .filter(|it| is_placed(it) && !self.layout.name.contains(it));
+        let is_moodle = self.layout.platform == Platform::Moodle;
+        let Some(column) = titled.chain(placed).find(|it| is_moodle && is_used(it)) else {
             return Ok(teams);
         };
         // Under another title, a teacher may have listed each student's partner.

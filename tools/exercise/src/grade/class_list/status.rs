@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use super::{ClassList, layout, moodle};
 use crate::grade::names::Platform;
 
-/// The states, in Moodle's and Blackboard's English, that are submissions and that are none.
+/// The English states of Moodle and Blackboard.
 const SUBMITTED: [&str; 2] = ["Submitted for grading", "Needs Grading"];
 const NOT_SUBMITTED: [&str; 3] = ["No submission", "Reopened", "In Progress"];
 /// "No" in the column "Grade can be changed".
@@ -39,7 +39,7 @@ impl ClassList {
         }
     }
 
-    /// Whether files from the platform for this row are no submission.
+    /// Whether this row's files on the platform, if any, have not been submitted.
     pub(crate) fn is_unsubmitted(&self, row: usize) -> bool {
         matches!(self.status(row), Status::Draft | Status::NotSubmitted)
     }
@@ -65,9 +65,8 @@ impl ClassList {
         }
     }
 
-    /// The rows that the platform shows as submitted. `uploads` are those with files in its download.
-    /// An open attempt has no files, so their state is this language's word for a submission. If they
-    /// have several, this also returns `true`, and any of them may be an open attempt.
+    /// Returns the rows shown as submitted, and whether that is in doubt. Open attempts have no
+    /// files, so the rows in `uploads` reveal the word for "submitted", unless they disagree.
     pub(super) fn submitted(&self, uploads: &BTreeSet<usize>) -> (BTreeSet<usize>, bool) {
         let awaiting = uploads
             .iter()
@@ -85,8 +84,8 @@ impl ClassList {
         (rows.collect(), words.len() > 1 && !is_known)
     }
 
-    /// The rows whose marks Moodle may skip. If it has two words there, and neither is known, that
-    /// is any row.
+    /// The rows whose marks Moodle may skip. If "Grade can be changed" has two unknown words, either
+    /// could mean "no", so every row is returned.
     pub(super) fn locked(&self) -> BTreeSet<usize> {
         let cells = self.students().filter_map(|(at, row, _)| {
             let cell = row.cell(self.layout.is_changeable?);

@@ -145,31 +145,11 @@ fn a_file_that_cannot_be_filled_in_names_the_cause() {
             "First,Last,ID number,Raft (Real),Downloaded\nAnna,Berg,s17,-,1790000000\n".into(),
             "not from the gradebook",
         ),
+        ("Student,ID,Section\n".into(), "Publish it"),
+        ("R [Pts: 9] |2,Username,Name\n".into(), "before the user"),
         ("name,mark\nanna,\n".into(), "is not a gradebook"),
     ] {
         let error = parse(file, None).unwrap_err();
-        assert!(error.contains(cause), "{error}");
-    }
-}
-
-#[test]
-fn a_canvas_file_with_moved_columns_is_told_from_one_without_an_assignment() {
-    for (header, cause) in [
-        (
-            "Student,ID,Raft (4711),Section",
-            "\"Raft (4711)\" comes before \"Section\"",
-        ),
-        (
-            "Student,Section,Raft (4711),ID",
-            "\"Raft (4711)\" comes before \"ID\"",
-        ),
-        (
-            "Quiz (7),Student,ID,Section,Raft (4711)",
-            "\"Quiz (7)\" comes before \"Section\"",
-        ),
-        ("Student,ID,Section", "Publish it"),
-    ] {
-        let error = parse(format!("{header}\n"), None).unwrap_err();
         assert!(error.contains(cause), "{error}");
     }
 }

@@ -88,10 +88,7 @@ impl ClassList {
                         marked += 1;
                         continue;
                     }
-                    (
-                        &mut left,
-                        "Moodle skips it where \"Grade can be changed\" says no",
-                    )
+                    (&mut left, "may be locked, see \"Grade can be changed\"")
                 }
                 _ if self.status(at) == Status::Draft => (&mut unchanged, "only a draft"),
                 Some((Source::Platform, Mark::Draft)) => (
@@ -138,16 +135,18 @@ impl ClassList {
         }
     }
 
-    /// Says how many students the platform has `shown` as submitted, and how many `others` have work.
+    /// Reports how many students are `shown` as submitted, and how many `others` have work.
     fn count(&self, shown: usize, others: usize) -> String {
         let (platform, all) = (self.layout.platform, self.students().count());
         let submitted = format!("{platform:?} shows {shown} of {all} students as submitted");
-        match (shown, others) {
-            (0, _) => format!("Of {all} students, {others} have work in the folder."),
-            (_, 0) => format!("{submitted}."),
-            _ => format!(
-                "{submitted}, and there is work by mail or from a partner for {others} more."
-            ),
+        // Canvas's list has no status.
+        if shown == 0 || platform == Platform::Canvas {
+            let present = shown + others;
+            format!("Of {all} students, {present} have work in the folder.")
+        } else if others == 0 {
+            format!("{submitted}.")
+        } else {
+            format!("{submitted}, and {others} more have work by mail or from a partner.")
         }
     }
 

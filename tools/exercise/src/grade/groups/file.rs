@@ -41,21 +41,37 @@ fn is_doubtful(label: &str) -> bool {
     (is_nobody || is_sign) && !is_numbered(label) || is_member_title(label)
 }
 
-/// Everybody whom a cell may name: as the class list does, or else as the grader's table does.
-fn called(cell: &str, list: Option<&ClassList>, students: &[Student<'_>]) -> Vec<usize> {
-    let (rows, cell) = (
-        list.map_or(&[][..], |it| it.rows_called(cell)),
-        folded(cell),
-    );
-    let is_called = |it: &Student<'_>| match it.row {
-        Some(row) if !rows.is_empty() => rows.contains(&row),
-        None if list.is_some() => false,
-        _ => [&it.name, &it.id, &it.platform_id]
+/// The students by each name that a cell may have: that of the class list, or of the grader's table.
+struct Names(BTreeMap<String, BTreeSet<usize>>);
+
+impl Names {
+    fn new(list: Option<&ClassList>, students: &[Student<'_>]) -> Self {
+        let mut names = BTreeMap::<_, BTreeSet<_>>::new();
+        let listed = |it: &(usize, &Student<'_>)| list.is_none() || it.1.row.is_some();
+        for (place, it) in students.iter().enumerate().filter(listed) {
+            for name in [&it.name, &it.id, &it.platform_id] {
+                names.entry(folded(name)).or_default().insert(place);
+            }
+        }
+        for (name, rows) in list.into_iter().flat_map(ClassList::rows_by_name) {
+            let is_called = |it: &usize| students[*it].row.is_some_and(|row| rows.contains(&row));
+            names.insert(
+                name.clone(),
+                (0..students.len()).filter(is_called).collect(),
+            );
+        }
+        names.remove("");
+        Names(names)
+    }
+
+    fn called(&self, cell: &str) -> Vec<usize> {
+        self.0
+            .get(&folded(cell))
             .into_iter()
-            .any(|it| folded(it) == cell),
-    };
-    let places = (0..students.len()).filter(|it| !cell.is_empty() && is_called(&students[*it]));
-    places.collect()
+            .flatten()
+            .copied()
+            .collect()
+    }
 }
 
 /// The rows below the header, and the columns with the groups' names and with Canvas's ids.
@@ -65,13 +81,9 @@ struct Table {
     canvas_id: Option<usize>,
 }
 
-fn table(file: &[u8], list: Option<&ClassList>, students: &[Student<'_>]) -> Result<Table, String> {
-    let known = |row: &Row| {
-        row.cells
-            .iter()
-            .filter(|it| !called(it, list, students).is_empty())
-            .count()
-    };
+fn table(file: &[u8], names: &Names) -> Result<Table, String> {
+    let is_known = |cell: &&String| !names.called(cell).is_empty();
+    let known = |row: &Row| row.cells.iter().filter(is_known).count();
     let readings = Sheet::readings(file)?.into_iter().map(|sheet| {
         let fit = (
             sheet.rows.iter().map(known).sum(),
@@ -98,13 +110,8 @@ fn table(file: &[u8], list: Option<&ClassList>, students: &[Student<'_>]) -> Res
     let (first, label, canvas_id) = header.unwrap_or_default();
     rows.drain(..first);
     if label.is_none() && known(&rows[0]) == 0 {
-        return Err(unknown(
-            rows[0]
-                .cells
-                .iter()
-                .find(|it| !it.is_empty())
-                .map_or("", |it| it),
-        ));
+        let first = rows[0].cells.iter().find(|it| !it.is_empty());
+        return Err(unknown(first.map_or("", |it| it)));
     }
     Ok(Table {
         rows,
@@ -119,54 +126,41 @@ pub(super) fn read(
     list: Option<&ClassList>,
     students: &mut Vec<Student<'_>>,
 ) -> Result<Vec<Group>, String> {
-    let Table {
-        rows,
-        label,
-        canvas_id,
-    } = table(file, list, students)?;
-    let named = list.filter(|_| canvas_id.is_some());
-    let named = named.map_or(Vec::new(), |it| of_canvas_groups(it, students));
-    let (mut groups, handed_in) = (BTreeMap::<_, Group>::new(), students.len());
-    for (at, row) in rows.iter().enumerate() {
-        let mut members = BTreeSet::new();
-        let is_member = |it: &usize| canvas_id.map_or(Some(*it) != label, |id| id == *it);
-        for cell in (0..row.cells.len())
-            .filter(is_member)
-            .map(|it| row.cell(it))
-        {
-            let mut places = called(cell, list, students);
-            if let Some(list) = list.filter(|_| canvas_id.is_some()) {
-                places.retain(|it| students[*it].row == list.row_of(Platform::Canvas, cell));
-            }
-            match places[..] {
-                [place] => drop(members.insert(place)),
+    let mut names = Names::new(list, students);
+    let table = table(file, &names)?;
+    let mut member = |cell: &str, students: &mut Vec<Student<'_>>| match names.called(cell)[..] {
+        [place] => Ok(Some(place)),
+        [] if has(EMPTY, cell) => Ok(None),
+        [] if list.is_none() => {
+            names.0.insert(folded(cell), [students.len()].into());
+            students.push(Student::new(cell, None, None));
+            Ok(Some(students.len() - 1))
+        }
+        _ => Err(unknown(cell)),
+    };
+    if let Some((id, label)) = table.canvas_id.zip(table.label) {
+        let mut members = Vec::new();
+        for row in &table.rows {
+            let place = match list.map(|it| it.row_of(Platform::Canvas, row.cell(id))) {
                 // Canvas exports the groups of all sections.
-                [] if has(EMPTY, cell) || canvas_id.is_some() && list.is_some() => {}
-                [] if list.is_none() => {
-                    members.insert(students.len());
-                    students.push(Student::new(cell, None, None));
-                }
-                _ => return Err(unknown(cell)),
-            }
+                Some(row) => row.and_then(|_| students.iter().position(|it| it.row == row)),
+                None => member(row.cell(id), students)?,
+            };
+            members.extend(place.map(|place| (place, row.cell(label))));
         }
-        let name = label.map_or("", |it| row.cell(it));
-        let mut uploads = named.iter().filter(|it| members.contains(it));
-        if let Some(other) = uploads.find(|it| letters(&students[**it].name) != letters(name)) {
-            return Err(format!(
-                "does not have the sender of {} in a group of that name. Put each student into the \
-                 group that they worked in, and download the submissions and their group set again",
-                students[*other].id
-            ));
+        return of_canvas(&members, list, students);
+    }
+    let (mut groups, handed_in) = (BTreeMap::<_, Group>::new(), students.len());
+    for (at, row) in table.rows.iter().enumerate() {
+        let mut members = BTreeSet::new();
+        for column in (0..row.cells.len()).filter(|it| Some(*it) != table.label) {
+            members.extend(member(row.cell(column), students)?);
         }
-        let is_alone =
-            name.is_empty() || canvas_id.is_none() && members.len() < 2 && has(EMPTY, name);
-        let key = if canvas_id.is_some() {
-            name.to_owned()
-        } else {
-            label_key(name)
-        };
-        let group = groups.entry((key, is_alone.then_some(at))).or_default();
-        if canvas_id.is_none() && !is_alone {
+        let name = table.label.map_or("", |it| row.cell(it));
+        let is_alone = name.is_empty() || members.len() < 2 && has(EMPTY, name);
+        let key = (label_key(name), is_alone.then_some(at));
+        let group = groups.entry(key).or_default();
+        if !is_alone {
             let is_join =
                 !members.is_empty() && !group.members.is_empty() && group.members != members;
             if is_join && (members.len() > 1 || group.members.len() > 1 && !group.is_joined) {
@@ -184,17 +178,36 @@ pub(super) fn read(
     claim(&mut groups, students, label_key)?;
     // A misspelt name leaves its owner's submission out of the file.
     let left = (0..handed_in).find(|it| groups.iter().all(|group| !group.all().contains(it)));
-    if let Some((absent, left)) = students
-        .get(handed_in)
-        .zip(left.filter(|_| canvas_id.is_none()))
-    {
+    if let Some((absent, left)) = students.get(handed_in).zip(left) {
         return Err(format!(
             "has \"{}\", who has no submission, but lacks \"{}\". Correct the name if it is \
              misspelt. Otherwise, add a row for each student who works alone, or use --class-list",
             absent.name, students[left].name
         ));
     }
-    check_labels(&groups, list, students).map(|()| groups)
+    check_labels(&groups, &names, students).map(|()| groups)
+}
+
+/// Makes groups from Canvas's export, which has each member with the exact name of their group.
+fn of_canvas(
+    members: &[(usize, &str)],
+    list: Option<&ClassList>,
+    students: &[Student<'_>],
+) -> Result<Vec<Group>, String> {
+    let uploads = list.map_or(Vec::new(), |it| of_canvas_groups(it, students));
+    let mut groups = BTreeMap::<_, Group>::new();
+    for &(place, name) in members {
+        if uploads.contains(&place) && letters(&students[place].name) != letters(name) {
+            return Err(format!(
+                "puts the sender of {} into a group with another name. Put each student into the \
+                 group that they worked in, and download the submissions and their group set again",
+                students[place].id
+            ));
+        }
+        let key = (name, name.is_empty().then_some(place));
+        groups.entry(key).or_default().members.insert(place);
+    }
+    Ok(groups.into_values().collect())
 }
 
 fn unknown(cell: &str) -> String {
@@ -207,11 +220,7 @@ fn unknown(cell: &str) -> String {
 }
 
 /// Refuses a name that may join strangers or separate partners, unless a submission confirms it.
-fn check_labels(
-    groups: &[Group],
-    list: Option<&ClassList>,
-    students: &[Student<'_>],
-) -> Result<(), String> {
+fn check_labels(groups: &[Group], names: &Names, students: &[Student<'_>]) -> Result<(), String> {
     let is_worded = |it: &&Group| it.is_joined && !is_numbered(&it.label);
     let has_one_word = groups.iter().filter(is_worded).count() == 1;
     let has_row_per_student =
@@ -223,9 +232,7 @@ fn check_labels(
         .filter(|it| !it.label.is_empty() && it.own.is_empty())
     {
         let Group { label, members, .. } = group;
-        let is_outsider = called(label, list, students)
-            .iter()
-            .any(|it| !members.contains(it));
+        let is_outsider = names.called(label).iter().any(|it| !members.contains(it));
         let why = if is_outsider && label.contains(char::is_alphabetic) {
             "which also names a student outside that group. If they are a member, add them. \
              Otherwise, give the group another name"
