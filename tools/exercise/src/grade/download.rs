@@ -61,7 +61,7 @@ pub(super) fn end_of_assignment(key: &str, assignment: &str) -> Option<usize> {
     let start =
         starts.find(|it| letters(it) == plain || letters(it) == escaped && !it.contains(' '))?;
     // "Raft 1.1" is not "Raft 11".
-    (assignment.contains('.') || !start.contains('.')).then_some(start.len())
+    (assignment.contains('.') == start.contains('.')).then_some(start.len())
 }
 
 /// The letters and digits of a name, which survive every platform's renaming.

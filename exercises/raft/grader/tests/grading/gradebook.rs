@@ -229,6 +229,24 @@ fn every_submission_ends_as_a_mark_or_as_a_named_problem_in_any_language() {
 }
 
 #[test]
+fn an_assignment_without_online_submissions_has_no_status() {
+    for (header, department) in [
+        (
+            "Identifier,Full name,Department,Grade,Maximum grade,Last modified (grade)",
+            "Physics (BSc)",
+        ),
+        (
+            "Tunniste,Nimi,Osasto,Arvosana,Maksimiarvosana,Muokattu (arvosana)",
+            "Fysiikka",
+        ),
+    ] {
+        let list = format!("{header}\nP 1,Anna,{department},@,20,-\nP 2,Ben,{department},,20,-\n");
+        let teacher = Teacher::of(&[("Anna/run.sh", QUITS)]);
+        fills(&teacher, &list, &["0"], 0, &["no files: P 2 Ben"]);
+    }
+}
+
+#[test]
 fn an_attempt_that_was_reopened_since_the_download_gets_no_mark_in_another_language() {
     let header = "Tunniste,Nimi,Tila,Arvosana,Maksimiarvosana,Muutettavissa,\
                   Muokattu (palautus),Muokattu (arvosana)";
@@ -241,7 +259,7 @@ fn an_attempt_that_was_reopened_since_the_download_gets_no_mark_in_another_langu
 }
 
 #[test]
-fn blackboard_may_escape_an_assignments_name_but_adds_no_dot_or_blank() {
+fn blackboard_may_escape_an_assignments_name_but_not_change_its_number() {
     let list = "Last Name,First Name,Username,Raft 11 [Total Pts: 5 Score] |9\nBerg,Anna,anna,@\n";
     let upload = |name| format!("{name}_anna_attempt_2026-12-01-09-00-00_run.sh");
     fills(
@@ -251,9 +269,9 @@ fn blackboard_may_escape_an_assignments_name_but_adds_no_dot_or_blank() {
         0,
         &[],
     );
-    for other in ["Raft 1.1", "Raft 2011"] {
+    for (other, number) in [("Raft 1.1", "11"), ("Raft 11", "1.1"), ("Raft 2011", "11")] {
         let teacher = Teacher::of(&[(&upload(other), QUITS)]);
-        fs::write(teacher.path("list.csv"), list).unwrap();
+        fs::write(teacher.path("list.csv"), list.replace("11", number)).unwrap();
         let grader = teacher.command("class", &["--class-list=list.csv"]);
         teacher.expect(grader, 1, &["another assignment"]);
     }

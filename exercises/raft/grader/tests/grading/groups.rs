@@ -120,7 +120,19 @@ fn mail_from_one_member_counts_for_a_moodle_group_only_if_the_teacher_says_so() 
     );
     grade(&[blue, "Red"], [&list, ""], 0, &["3 got a mark"]);
     let no_uploads = list.replace("Submitted for grading", "No submission");
-    for list in [no_uploads.replace(",Group,", ",Ryhmä,"), no_uploads] {
+    let translated = no_uploads.replace("Identifier", "Tunniste");
+    let marker = no_uploads.replace(",Group,", ",Marker,");
+    grade(&["Anna Berg"], [&marker, ""], 0, &["1 got a mark"]);
+    for list in [translated.replace(",Group,", ",Ryhmä,"), no_uploads] {
+        let (mail, strangers) = (["Anna Berg", "Ben Cole"], "Anna Berg,Cy Dorn");
+        grade(&mail, [&list, strangers], 1, &["disagrees with"]);
+        grade(&mail, [&list, "Anna Berg\nBen Cole"], 1, &["put \"-\""]);
+        grade(
+            &mail,
+            [&list, "Anna Berg,-\nBen Cole"],
+            0,
+            &["2 got a mark"],
+        );
         grade(&["Anna Berg"], [&list, ""], 1, &["not for all of \"Red\""]);
         grade(&["Red"], [&list, ""], 0, &["2 got a mark"]);
         grade(&["Cy Dorn"], [&list, ""], 0, &["1 got a mark"]);
@@ -140,10 +152,17 @@ fn canvas_groups_need_the_right_export_if_a_mark_would_not_reach_the_partners() 
         1,
         &["the sender of bergcole_1001"],
     );
+    let with_mail = [uploads[0], "cdorn"];
+    grade(
+        &with_mail,
+        ["", export],
+        1,
+        &["\"cdorn\". Add --class-list"],
+    );
+    grade(&uploads, ["", export], 0, &[]);
     let excused = CANVAS.replace("aberg,A,", "aberg,A,EX");
     grade(&uploads, [&excused, ""], 1, &["may count for partners"]);
     grade(&uploads, [&excused, export], 0, &["3 got a mark"]);
-    let with_mail = [uploads[0], "cdorn"];
     grade(&with_mail, [CANVAS, ""], 1, &["may count for partners"]);
     grade(&with_mail, [CANVAS, export], 0, &["4 got a mark"]);
     grade(

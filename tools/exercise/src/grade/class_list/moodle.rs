@@ -168,8 +168,8 @@ fn check(header: &[String], rows: &[Row], columns: &Columns) -> Result<Layout, S
         *column != columns.changed && header[*column].contains(BRACKETS) && has_dates
     };
     let submitted = (0..header.len()).rfind(is_dated);
-    let status = status(header, &rows, columns.grade)?;
-    // Moodle exports the status whenever it exports "Last modified (submission)".
+    // Moodle exports both the status and "Last modified (submission)", or neither.
+    let status = status(header, &rows, columns.grade, submitted.is_some())?;
     if submitted.is_some() && status.is_none() {
         return Err(missing("Status"));
     }
@@ -222,6 +222,12 @@ fn repeats(header: &[String], column: usize, other: usize) -> bool {
     column != other && part.chars().count() > 1 && name.contains(&part)
 }
 
+pub(super) fn is_english(header: &[String]) -> bool {
+    position(header, "Identifier")
+        .and(position(header, ENGLISH[2]))
+        .is_some()
+}
+
 fn is_status(name: &str) -> bool {
     STATUS.iter().any(|it| it.eq_ignore_ascii_case(name))
 }
@@ -232,9 +238,16 @@ pub(super) fn is_our_comment(cell: &str) -> bool {
 
 /// Finds the column "Status" by its name, by the dashes that recent versions append, or by its
 /// contents: one of four states in each row.
-fn status(header: &[String], rows: &[&Row], grade: usize) -> Result<Option<usize>, String> {
-    if let Some(column) = header.iter().position(|it| is_status(it)) {
-        return unique(header, &header[column]);
+fn status(
+    header: &[String],
+    rows: &[&Row],
+    grade: usize,
+    is_expected: bool,
+) -> Result<Option<usize>, String> {
+    match header.iter().position(|it| is_status(it)) {
+        Some(column) => return unique(header, &header[column]),
+        None if !is_expected && is_english(header) => return Ok(None),
+        None => {}
     }
     let states = |column: usize| {
         rows.iter()
@@ -261,7 +274,7 @@ fn status(header: &[String], rows: &[&Row], grade: usize) -> Result<Option<usize
             "does not tell whether \"{}\" is the status. Download it in English",
             header[*column]
         )),
-        (dashed, _) => Ok(dashed.or(fitting.first().copied())),
+        (dashed, _) => Ok(dashed.or(drafts.or(fitting.first().filter(|_| is_expected)).copied())),
     }
 }
 

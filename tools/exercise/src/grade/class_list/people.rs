@@ -95,9 +95,11 @@ impl ClassList {
             (self.students()).any(|it| names.is_empty() || names.contains(&team(it.0, *column)))
         };
         let titled = (0..header.len()).filter(|it| moodle::is_group(&header[*it]));
-        let is_placed = |it: &usize| self.layout.status.map_or(!names.is_empty(), |at| *it > at);
-        let placed = (grade.saturating_sub(2)..grade)
-            .filter(|it| is_placed(it) && !self.layout.name.contains(it));
+        let may_be_untitled =
+            !names.is_empty() || self.layout.status.is_some() && !moodle::is_english(header);
+        let placed = (grade.saturating_sub(2)..grade).filter(|it| {
+            may_be_untitled && Some(*it) > self.layout.status && !self.layout.name.contains(it)
+        });
         let is_moodle = self.layout.platform == Platform::Moodle;
         let Some(column) = titled.chain(placed).find(|it| is_moodle && is_used(it)) else {
             return Ok(teams);

@@ -94,7 +94,9 @@ fn table(file: &[u8], names: &Names) -> Result<Table, String> {
     // A single column of several names does not say who belongs together.
     let Some(((1_usize.., Some(2..)) | (1, _), sheet)) = readings.max_by_key(|it| it.0) else {
         return Err(
-            "names no group of this class. Give each group a row, and each member a cell".into(),
+            "names no group of this class. Give each group a row, and each member a cell. If all \
+             of them work alone, put \"-\" into the cell beside a name"
+                .into(),
         );
     };
     sheet.check_quotes()?;
@@ -194,6 +196,11 @@ fn of_canvas(
     list: Option<&ClassList>,
     students: &[Student<'_>],
 ) -> Result<Vec<Group>, String> {
+    let left = (0..students.len()).find(|it| members.iter().all(|member| member.0 != *it));
+    if let Some(left) = left.filter(|_| list.is_none()) {
+        let name = &students[left].name;
+        return Err(format!("has no id for \"{name}\". Add --class-list"));
+    }
     let uploads = list.map_or(Vec::new(), |it| of_canvas_groups(it, students));
     let mut groups = BTreeMap::<_, Group>::new();
     for &(place, name) in members {

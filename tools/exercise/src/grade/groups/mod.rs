@@ -98,10 +98,12 @@ pub(super) fn assign_file(
 ) -> Result<(), String> {
     let mut seen = BTreeSet::new();
     for (number, group) in (worksheet.len()..).zip(file::read(file, list, students)?) {
-        let mut submitted = worksheet.iter().filter(|it| !it.own.is_empty());
-        let is_at_odds =
-            |it: &&Group| it.members != group.members && !it.all().is_disjoint(&group.all());
-        if let Some(Group { label, .. }) = submitted.find(is_at_odds) {
+        // Without a submission, Moodle's group may be the one for students who have none.
+        let is_at_odds = |it: &&Group| {
+            let is_part = it.own.is_empty() && group.members.is_subset(&it.members);
+            it.members != group.members && !is_part && !it.all().is_disjoint(&group.all())
+        };
+        if let Some(Group { label, .. }) = worksheet.iter().find(is_at_odds) {
             return Err(format!(
                 "disagrees with the worksheet about the members of \"{label}\". Leave out \
                  --groups, or correct the groups in Moodle and download everything again"
