@@ -5,7 +5,7 @@ Lanes:
   lint       formatting, clippy, API documentation, the scripts' linters, rules for dependencies
   labs       the two simulators, and the labs' bugs
   cross      the workspace compiles for Windows and macOS; only by name, or with --all
-  test       `cargo test` and `cargo test-all`, as in the README; then the demos
+  test       `cargo test` and `cargo test-all`, as in the README; then slow tests, and the demo
   deploy     raft-kv installed from its packages: etcd's clients, Kubernetes, the operator's manual
   kv         raft-kv's long tests: full disks, chaos, and upgrades
   teaching   the exercises, the course, their tools, and a copy for a class without a network

@@ -23,7 +23,6 @@ mod ports;
 mod process;
 #[cfg(all(unix, feature = "full"))]
 mod small_disk;
-pub mod story;
 
 use std::time::Duration;
 

@@ -20,7 +20,7 @@ const NOT_ANSWERS: [&str; 9] = [
 pub(crate) const OF_THE_BOOK: [&str; 8] = [
     "book",
     "chapters",
-    "demos",
+    "demo",
     "labs",
     "raft-kernel",
     "raft-kv",
