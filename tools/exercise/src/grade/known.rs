@@ -155,7 +155,9 @@ pub(crate) fn recognize<'k, 'a>(
     // A task that this repository lacks may share its name with one that it has, so the name
     // decides only if neither the file's title nor its chapter contradicts it.
     let has_other_title = titled.is_empty() && answer.lines().any(is_title);
-    let is_in_chapter = |it: &&&Known<'_>| label.chapter.is_none_or(|its| its == it.task.chapter);
+    let is_in_chapter = |it: &&&Known<'_>| {
+        it.task.is_stage() || label.chapter.is_none_or(|its| its == it.task.chapter)
+    };
     let by_name = || {
         let named = named.iter().filter(is_in_chapter);
         only(named.clone()).or_else(|| only(named.filter(|it| it.is_asked)))
