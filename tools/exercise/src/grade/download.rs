@@ -56,12 +56,16 @@ pub(super) fn end_of_assignment(key: &str, assignment: &str) -> Option<usize> {
         '.' | '-' | '_' | '0'..='9' | 'A'..='Z' | 'a'..='z' | '\u{80}'.. => it.to_string(),
         _ => format!("{:x}", u32::from(it)),
     });
-    let (plain, escaped) = (letters(assignment), letters(&escaped.collect::<String>()));
-    let mut starts = key.rmatch_indices('_').map(|(at, _)| &key[..=at]);
-    let start =
-        starts.find(|it| letters(it) == plain || letters(it) == escaped && !it.contains(' '))?;
     // "Raft 1.1" is not "Raft 11".
-    (assignment.contains('.') == start.contains('.')).then_some(start.len())
+    let parts = |name: &str| {
+        let kept = names::in_file(name);
+        let numbers = names::words(&kept).into_iter().map(str::parse::<u64>);
+        (letters(name), numbers.flatten().collect::<Vec<_>>())
+    };
+    let (plain, escaped) = (parts(assignment), parts(&escaped.collect::<String>()));
+    let mut starts = key.rmatch_indices('_').map(|(at, _)| &key[..=at]);
+    let start = starts.find(|it| parts(it) == plain || parts(it) == escaped && !it.contains(' '));
+    start.map(str::len)
 }
 
 /// The letters and digits of a name, which survive every platform's renaming.

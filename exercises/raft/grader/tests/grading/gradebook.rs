@@ -269,7 +269,7 @@ fn blackboard_may_escape_an_assignments_name_but_not_change_its_number() {
         0,
         &[],
     );
-    for (other, number) in [("Raft 1.1", "11"), ("Raft 11", "1.1"), ("Raft 2011", "11")] {
+    for (other, number) in [("Raft 1.1", "11"), ("Raft 11", "1-1"), ("Raft 2011", "11")] {
         let teacher = Teacher::of(&[(&upload(other), QUITS)]);
         fs::write(teacher.path("list.csv"), list.replace("11", number)).unwrap();
         let grader = teacher.command("class", &["--class-list=list.csv"]);

@@ -105,8 +105,9 @@ pub(super) fn assign_file(
         };
         if let Some(Group { label, .. }) = worksheet.iter().find(is_at_odds) {
             return Err(format!(
-                "disagrees with the worksheet about the members of \"{label}\". Leave out \
-                 --groups, or correct the groups in Moodle and download everything again"
+                "disagrees with the worksheet about the members of \"{label}\". Correct this file \
+                 or the groups in Moodle, and download everything again, in English. Unless work \
+                 came by mail, you can leave out --groups"
             ));
         }
         if let Some(twice) = group.all().into_iter().find(|it| !seen.insert(*it)) {
