@@ -7,7 +7,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use raft_kv_gossip::Gossip;
-use raft_kv_server::formats::RESERVATIONS_SINCE_VERSION;
 use raft_kv_server::grpc::auth::CertificateName;
 use raft_kv_server::member::Member;
 use raft_kv_server::member::membership::updated_addresses;
@@ -313,9 +312,6 @@ async fn start(
     opened.extend(store_directory(&own));
     let starting = startup.start(|node| {
         let mut node = node.max_cluster_version(plan.max_cluster_version);
-        if plan.max_cluster_version < RESERVATIONS_SINCE_VERSION {
-            node = node.begin_with_one_voter();
-        }
         if plan.join.is_none() {
             node = node.join_automatically();
         }

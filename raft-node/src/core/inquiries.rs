@@ -4,8 +4,7 @@
 //! it. A member that does not answer is judged by the schema that it has announced: the command is
 //! refused only if that schema shows that the member cannot read it.
 //!
-//! Questions and answers travel as proposals that the recipient takes out. A release that does not
-//! know them appends them to the log, where they have no effect.
+//! Questions and answers travel as proposals that the recipient takes out.
 
 use std::any::type_name;
 use std::collections::{BTreeMap, BTreeSet};
@@ -47,7 +46,6 @@ pub(super) struct Inquiries {
     pub(super) outbox: Vec<Message>,
     type_name: &'static str,
     reread: Reread,
-    fits_first_decoder: fn(&[u8]) -> bool,
 }
 
 struct Inquiry {
@@ -60,11 +58,6 @@ struct Inquiry {
     answers: BTreeMap<NodeId, (Option<u64>, Result<(), String>)>,
     /// The result of judging each member that gives no answer by its schema.
     misfits: BTreeMap<NodeId, Option<String>>,
-}
-
-/// Whether a member answers questions. One that has announced nothing may.
-fn can_answer(types: Option<&Arc<Types>>) -> bool {
-    types.is_none_or(|it| it.label().is_some())
 }
 
 fn message(from: NodeId, to: NodeId, notice: Notice) -> Message {
@@ -94,7 +87,6 @@ impl Inquiries {
             outbox: Vec::new(),
             type_name: type_name::<C>(),
             reread: named::reread::<C>,
-            fits_first_decoder: named::fits_first_decoder::<C>,
         }
     }
 
@@ -176,15 +168,6 @@ impl Inquiries {
         };
         for (&node, types) in &self.strangers {
             let (types, command) = (types.as_ref(), &inquiry.command);
-            if !can_answer(types) {
-                if !(self.fits_first_decoder)(command) {
-                    return refusal(node, "its release of raft-node does not support this type");
-                }
-                if let Some(why) = inquiry.misfit(node, types, &self.schema) {
-                    return refusal(node, &why);
-                }
-                continue;
-            }
             // A member's answer holds for all that run the same program.
             let label = types.and_then(|it| it.label());
             let twin = inquiry

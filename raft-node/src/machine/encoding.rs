@@ -90,7 +90,7 @@ impl Types {
     }
 
     /// Identifies the program. Equal schemas would not do: they show neither validation nor what
-    /// is under `#[serde(tag)]`. The first release announced no label, and answers no questions.
+    /// is under `#[serde(tag)]`. An announcement in an old log may have no label.
     pub(crate) fn label(&self) -> Option<u64> {
         self.state.label()
     }

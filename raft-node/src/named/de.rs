@@ -36,7 +36,7 @@ fn decode_hiding_marks<T: Serialize + DeserializeOwned>(
     let mut decoder = Decoder::new(bytes, check);
     let error = match decoder.checked(bytes) {
         Ok((value, _)) => return Ok(value),
-        Err(error) if decoder.asked == Asked::Buffer => error,
+        Err(error) if decoder.has_buffered => error,
         Err(error) => return Err(error),
     };
     // A buffer takes all marked values, also those for which the type has no field.
@@ -78,7 +78,7 @@ pub(super) fn changes_type<T: Serialize + DeserializeOwned>(
 ) -> Result<bool, Error> {
     let mut decoder = Decoder::new(&written.bytes, Check::Nothing);
     let value: T = decoder.whole()?;
-    Ok(decoder.asked == Asked::Buffer
+    Ok(decoder.has_buffered
         && encode_like(&value, &written.bytes, Origins::Skip)?.callers != written.callers)
 }
 
@@ -92,12 +92,6 @@ pub(crate) fn decode_leniently<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, E
     Decoder::new(bytes, Check::Nothing).whole()
 }
 
-/// Whether the first release of this decoder, which had no `deserialize_any`, can read the value.
-pub(crate) fn fits_first_decoder<T: DeserializeOwned>(bytes: &[u8]) -> bool {
-    let mut decoder = Decoder::new(bytes, Check::Values);
-    decoder.whole::<T>().is_ok() && decoder.asked == Asked::Types && !decoder.is_readable
-}
-
 struct Decoder<'a> {
     reader: Reader<'a>,
     depth: usize,
@@ -109,20 +103,10 @@ struct Decoder<'a> {
     /// Whether this program has written the value, and so has all its marked fields.
     is_own: bool,
     is_readable: bool,
-    asked: Asked,
+    /// Whether a type may have put values into a buffer.
+    has_buffered: bool,
     /// The outermost values that may have gone into a buffer.
     buffered: Vec<Span>,
-}
-
-/// The vaguest request that a type has made.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Asked {
-    /// It has always said what it expects.
-    Types,
-    /// It has asked for any value, and got a text, as `Decimal` does.
-    AnyText,
-    /// It may have put values into a buffer.
-    Buffer,
 }
 
 type Name = &'static str;
@@ -138,7 +122,7 @@ impl<'a> Decoder<'a> {
             check,
             is_own: false,
             is_readable: is_readable(bytes),
-            asked: Asked::Types,
+            has_buffered: false,
             buffered: Vec::new(),
         }
     }
@@ -158,7 +142,7 @@ impl<'a> Decoder<'a> {
         bytes: &[u8],
     ) -> Result<(T, Option<u64>), Error> {
         let value = self.whole()?;
-        if self.asked != Asked::Buffer {
+        if !self.has_buffered {
             return Ok((value, None));
         }
         // Only the origins show that a flattened map has taken a marked field, or a tuple a list.
@@ -248,7 +232,7 @@ impl<'a> Decoder<'a> {
         match self.field {
             // Serde ignores the `tag` of a struct, but writes it again. The comparison decides.
             Some(_) if Reader::new(self.reader.rest).token() == Ok(Token::Text(self.within)) => {
-                self.asked = Asked::Buffer;
+                self.has_buffered = true;
                 self.reader.skip(self.depth)?;
                 self.buffered
                     .push(self.reader.rest.len()..=self.reader.rest.len());
@@ -330,10 +314,9 @@ impl<'a> de::Deserializer<'a> for &mut Decoder<'a> {
 
     fn deserialize_any<V: Visitor<'a>>(self, visitor: V) -> Result<V::Value, Error> {
         let token = self.reader.token()?;
-        self.asked = self.asked.max(match token {
-            Token::Text(_) if !type_name::<V>().starts_with("serde::") => Asked::AnyText,
-            _ => Asked::Buffer,
-        });
+        // A type that asks for any value and gets a text, as `Decimal` does, needs no buffer.
+        self.has_buffered |=
+            !matches!(token, Token::Text(_)) || type_name::<V>().starts_with("serde::");
         let (start, earlier) = (self.reader.rest.len(), self.buffered.len());
         let value = self.visit(token, None, visitor);
         self.buffered.truncate(earlier);
@@ -343,7 +326,7 @@ impl<'a> de::Deserializer<'a> for &mut Decoder<'a> {
 
     fn deserialize_identifier<V: Visitor<'a>>(self, visitor: V) -> Result<V::Value, Error> {
         // The names of fields and variants do not come this way, except with `flatten` and `tag`.
-        self.asked = Asked::Buffer;
+        self.has_buffered = true;
         match self.reader.token()? {
             Token::Text(name) => {
                 self.field = Some(name);
@@ -360,7 +343,7 @@ impl<'a> de::Deserializer<'a> for &mut Decoder<'a> {
         let token = self.reader.token()?;
         if token != Token::Map {
             // A struct may have gained a field with `flatten`.
-            self.asked = Asked::Buffer;
+            self.has_buffered = true;
         }
         self.visit(token, None, visitor)
     }

@@ -36,7 +36,7 @@ use std::fmt;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
 pub(crate) use compare::{same_reading, varies, without_sign_of_zero};
-pub(crate) use de::{decode, decode_leniently, decode_to_show, fits_first_decoder, read_back};
+pub(crate) use de::{decode, decode_leniently, decode_to_show, read_back};
 pub(crate) use defaults::{Defaults, rewrite_defaults};
 pub(crate) use fingerprint::digests_of_field;
 pub(crate) use fit::misfit;

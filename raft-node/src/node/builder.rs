@@ -58,7 +58,6 @@ pub struct Builder<M, T = Tcp, S = Files> {
     /// The checksum of the cluster token.
     pub(super) token: Option<u32>,
     joins_automatically: bool,
-    allows_seats: bool,
     pub(super) removed: AssertUnwindSafe<Option<Arc<Removed>>>,
     pub(super) moves: AssertUnwindSafe<Option<Arc<Moves>>>,
     pub(super) screen: AssertUnwindSafe<Option<Arc<Screen>>>,
@@ -89,7 +88,6 @@ impl<M: Machine> Builder<M> {
             peers: Vec::new(),
             token: None,
             joins_automatically: false,
-            allows_seats: true,
             removed: AssertUnwindSafe(None),
             moves: AssertUnwindSafe(None),
             screen: AssertUnwindSafe(None),
@@ -150,7 +148,6 @@ impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
             peers: self.peers,
             token: self.token,
             joins_automatically: self.joins_automatically,
-            allows_seats: self.allows_seats,
             removed: self.removed,
             moves: self.moves,
             screen: self.screen,
@@ -209,9 +206,9 @@ impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
     /// when its [`start`](Builder::start) has returned.
     ///
     /// All listed nodes are voters from the start, so any majority that has the list can work,
-    /// whichever nodes are lost at whichever step. But if one of the first nodes has an `id`,
-    /// [stays a learner](Builder::stay_learner) or runs an older release, the cluster
-    /// [begins with one voter](Builder::begin_with_one_voter).
+    /// whichever nodes are lost at whichever step. But if one of the first nodes has an `id` or
+    /// [stays a learner](Builder::stay_learner), the cluster begins with one voter, whom the others
+    /// then join. It depends on its first members until three have joined.
     ///
     /// **Once the cluster exists, give the list to [`join`](Builder::join) instead.** Nodes that
     /// have lost their directories cannot tell that from a first start. If they are a majority of
@@ -226,15 +223,6 @@ impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
     /// For a node that is already a member, the address is a [`peer`](Builder::peer).
     pub fn bootstrap_with(mut self, address: impl Into<String>) -> Self {
         self.bootstrap_with.push(address.into());
-        self
-    }
-
-    /// Makes a cluster that this node helps to create begin with one voter, whom the other
-    /// [initial members](Builder::bootstrap_with) then join. Use this only if you may roll back to a
-    /// release of this crate without [`Node::reserve`](crate::Node::reserve): the cluster depends on
-    /// its first members until three have joined.
-    pub fn begin_with_one_voter(mut self) -> Self {
-        self.allows_seats = false;
         self
     }
 
@@ -309,7 +297,7 @@ impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
     pub(super) fn preferences(&self) -> Preferences {
         Preferences {
             token: self.token,
-            takes_seat: self.id.is_none() && self.asks_for_vote && self.allows_seats,
+            takes_seat: self.id.is_none() && self.asks_for_vote,
         }
     }
 
