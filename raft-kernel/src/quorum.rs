@@ -143,12 +143,6 @@ impl NodeSet {
         matches.sort_unstable_by(|a, b| b.cmp(a));
         matches.get(self.majority() - 1).copied().unwrap_or(0)
     }
-
-    /// An alias of [`quorum_index`](NodeSet::quorum_index).
-    #[deprecated(note = "use `quorum_index`")]
-    pub fn committed_index(&self, match_of: impl Fn(NodeId) -> Index) -> Index {
-        self.quorum_index(match_of)
-    }
 }
 
 /// The voters of a configuration.
@@ -208,12 +202,6 @@ impl JointConfig {
         }
     }
     // ANCHOR_END: joint
-
-    /// An alias of [`quorum_index`](JointConfig::quorum_index).
-    #[deprecated(note = "use `quorum_index`")]
-    pub fn committed_index(&self, match_of: impl Fn(NodeId) -> Index) -> Index {
-        self.quorum_index(match_of)
-    }
 }
 
 #[cfg(test)]

@@ -36,13 +36,11 @@ where
             source.target(),
             source.line().unwrap_or(0)
         ));
-        let message = fields.0.entry("message").or_insert_with(|| "".into());
+        let message = fields.0.remove("message").unwrap_or_else(|| "".into());
         write!(
             line,
             r#"{{"level":"{level}","ts":"{time}","caller":{caller},"msg":{message}"#
         )?;
-        // Collectors that were set up for earlier releases read `timestamp` and `message`.
-        fields.0.insert("timestamp".to_owned(), time.into());
         for (name, value) in fields.0 {
             write!(line, ",{}:{value}", Value::from(name))?;
         }

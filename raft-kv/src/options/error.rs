@@ -10,8 +10,6 @@ use super::etcd::FileError;
 #[non_exhaustive]
 #[expect(missing_docs, reason = "each text says what its variant means")]
 pub enum OptionsError {
-    #[error("there is no --demo. Start one member, and two more with --join")]
-    Demo,
     #[error("{}", .0.join("\n"))]
     Environment(Vec<String>),
     #[error("cannot use the configuration file {0}: {1}")]

@@ -38,9 +38,6 @@ pub struct Options {
     #[arg(long, value_name = "HOST:PORT", conflicts_with_all = ["initial_cluster", "discover"])]
     join: Option<Url>,
 
-    #[arg(long, hide = true)]
-    demo: bool,
-
     /// Read etcd's settings from this YAML file. As in etcd, its flags and variables are then
     /// ignored. Options that etcd does not have still apply
     #[arg(long, value_name = "FILE", env = "ETCD_CONFIG_FILE")]
@@ -94,9 +91,6 @@ pub struct Options {
 impl Options {
     /// Checks that the options fit together.
     pub fn plan(mut self) -> Result<Plan, OptionsError> {
-        if self.demo {
-            return Err(OptionsError::Demo);
-        }
         // `etcd::translate` replaces this option with the file's settings.
         if self.config_file.is_some() {
             return Err(OptionsError::Needs("--config-file", "the program raft-kv"));

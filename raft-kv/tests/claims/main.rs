@@ -32,6 +32,7 @@ mod silent_addresses;
 mod slow_lookups;
 mod snapshots;
 mod space;
+mod spawning;
 mod starting;
 mod support;
 mod tokens;

@@ -135,6 +135,7 @@ async fn under_etcds_name_the_log_has_its_fields_and_says_when_a_majority_answer
     other.spawn();
     let line: Value = serde_json::from_str(&member.logged(READY).await).unwrap();
     assert_eq!([&line["level"], &line["msg"]], ["info", READY]);
+    assert!(line["message"].is_null() && line["timestamp"].is_null());
     assert!(line["caller"].is_string() && line["ts"].as_str().unwrap().ends_with('Z'));
     member.logged(MEMBER).await;
 

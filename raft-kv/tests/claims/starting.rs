@@ -286,7 +286,7 @@ log-outputs: [default, etcd.log]
     member.start().await;
     assert!(sandbox.path("file.etcd").exists() && !sandbox.path("flag").exists());
     let log = fs::read_to_string(sandbox.path("etcd.log")).unwrap();
-    assert!(log.contains(r#""message":"ignoring ETCD_NAME"#), "{log}");
+    assert!(log.contains(r#""msg":"ignoring ETCD_NAME"#), "{log}");
 
     assert_eq!(status(&insecure, plain, "GET /health").await, Some(200));
     let gateway = "POST /v3/maintenance/status";
