@@ -5,11 +5,14 @@
 //! ```
 //! use raft_node::text;
 //!
-//! let file = text::decode(b"\xef\xbb\xbf# peers\r\n a:1  # rack 4\r\n\r\nb");
+//! let file = text::decode(b"\xef\xbb\xbf# peers\r\n a:1  # rack 4\r\n\r\nb")?;
 //! let lines: Vec<_> = text::entries(&file).collect();
 //! assert_eq!(lines[0].text, "a:1");
 //! assert_eq!(lines[1].expected("HOST:PORT"), "line 4: expected HOST:PORT, found `b`");
+//! # Ok::<(), text::DecodeError>(())
 //! ```
+
+use std::fmt;
 
 /// The maximum number of characters of a line that an error quotes.
 const MAX_QUOTE: usize = 100;
@@ -20,17 +23,21 @@ const SECRET_LENGTH: usize = 32;
 /// Returns the text of a file as an editor shows it. Each line ends with `\n`, and has no blanks at
 /// either end.
 ///
-/// The file may be in UTF-8 or UTF-16, with or without byte order marks, and its lines may end with
-/// LF, CRLF or CR. The encoding may change between lines, as it does when files are concatenated.
+/// The file may be in UTF-8, or in UTF-16 with a byte order mark, and its lines may end with LF,
+/// CRLF or CR. It may consist of concatenated files, if they have the same encoding.
 /// Invisible characters that come from pasting, such as zero-width spaces, are dropped. Invalid
 /// bytes become U+FFFD, so they matter only outside comments.
-pub fn decode(mut bytes: &[u8]) -> String {
-    let (mut text, mut encoding) = (String::new(), Encoding::Utf8);
-    while !bytes.is_empty() {
-        encoding = encoding.of_next_line(bytes);
-        let line = encoding.take_line(&mut bytes);
-        let line = line.trim_end_matches('\n').trim_end_matches('\r');
-        for line in line.split('\r') {
+///
+/// # Errors
+/// Fails if the text has a NUL character, as it does if UTF-16 is read as UTF-8.
+pub fn decode(bytes: &[u8]) -> Result<String, DecodeError> {
+    let (file, ..) = encoding_rs::UTF_8.decode(bytes);
+    if file.contains('\0') {
+        return Err(DecodeError);
+    }
+    let mut text = String::new();
+    for line in file.lines() {
+        for line in line.trim_end_matches('\r').split('\r') {
             // A byte order mark within a line begins a file that was appended to one without a
             // final newline.
             for part in line.trim_matches('\u{feff}').split('\u{feff}') {
@@ -39,8 +46,24 @@ pub fn decode(mut bytes: &[u8]) -> String {
             }
         }
     }
-    text
+    Ok(text)
 }
+
+/// A file is not text in a supported encoding. The message includes the remedy.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct DecodeError;
+
+impl fmt::Display for DecodeError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(
+            "it has NUL characters, so it is binary, mixes encodings, or is in UTF-16 without a \
+             byte order mark. If it is text, save all of it as UTF-8",
+        )
+    }
+}
+
+impl std::error::Error for DecodeError {}
 
 /// Whether a character is a soft hyphen, has no width, or is the end-of-file mark of DOS.
 fn is_invisible(character: char) -> bool {
@@ -48,44 +71,6 @@ fn is_invisible(character: char) -> bool {
         character,
         '\u{1a}' | '\u{ad}' | '\u{200b}'..='\u{200f}' | '\u{202a}'..='\u{202e}' | '\u{2060}'
     )
-}
-
-#[derive(Clone, Copy)]
-enum Encoding {
-    Utf8,
-    Utf16(fn([u8; 2]) -> u16),
-}
-
-impl Encoding {
-    /// Returns the encoding of the line at the start of `bytes`. `self` is that of the line before.
-    fn of_next_line(self, bytes: &[u8]) -> Encoding {
-        match bytes {
-            [0xff, 0xfe, ..] | [1..0x80, 0, ..] => Encoding::Utf16(u16::from_le_bytes),
-            [0xfe, 0xff, ..] | [0, 1..0x80, ..] => Encoding::Utf16(u16::from_be_bytes),
-            [0xef, 0xbb, 0xbf, ..] | [1..0x80, 1..0x80, ..] | [_] => Encoding::Utf8,
-            _ => self,
-        }
-    }
-
-    /// Removes the first line from `bytes`, and returns it with its LF.
-    fn take_line(self, bytes: &mut &[u8]) -> String {
-        let (line, length) = match self {
-            Encoding::Utf8 => {
-                let end = bytes.iter().position(|byte| *byte == b'\n');
-                let length = end.map_or(bytes.len(), |end| end + 1);
-                (String::from_utf8_lossy(&bytes[..length]).into(), length)
-            }
-            Encoding::Utf16(unit) => {
-                let units = bytes.as_chunks().0.iter().map(|pair| unit(*pair));
-                let end = units.clone().position(|unit| unit == u16::from(b'\n'));
-                let count = end.map_or(units.len(), |end| end + 1);
-                let line: Vec<_> = units.take(count).collect();
-                (String::from_utf16_lossy(&line), 2 * count)
-            }
-        };
-        *bytes = &bytes[length..];
-        line
-    }
 }
 
 /// A line of a list.
@@ -123,6 +108,11 @@ impl Line<'_> {
         if self.text.contains(is_binary) {
             return "bytes that are not text. Save the file as UTF-8".to_owned();
         }
+        // This is what another encoding looks like at the end of a file in UTF-16.
+        if !self.text.contains(|c: char| c.is_ascii()) {
+            return "no ASCII text. If the file mixes encodings, save all of it as UTF-8"
+                .to_owned();
+        }
         let is_base64 = |c: char| c.is_ascii_alphanumeric() || "+/-_".contains(c);
         let mut runs = self.text.split(|c| !is_base64(c));
         // A URL may contain a password before its `@`.
@@ -148,28 +138,33 @@ mod tests {
 
     use super::*;
 
-    /// `text` in each encoding, with and without a byte order mark, and with each line ending.
-    fn forms(text: &str) -> Vec<Vec<u8>> {
-        let mut forms = Vec::new();
-        for mark in ["", "\u{feff}"] {
-            for end in ["\n", "\r\n", " \t\r\n", "\r\r\n"] {
-                let text = mark.to_owned() + &text.replace('\n', end);
-                forms.push(text.encode_utf16().flat_map(u16::to_le_bytes).collect());
-                forms.push(text.encode_utf16().flat_map(u16::to_be_bytes).collect());
-                forms.push(text.into_bytes());
-            }
-        }
-        forms
+    /// `text` in UTF-8, UTF-16LE and UTF-16BE.
+    fn encodings(text: &str) -> [Vec<u8>; 3] {
+        [
+            text.into(),
+            text.encode_utf16().flat_map(u16::to_le_bytes).collect(),
+            text.encode_utf16().flat_map(u16::to_be_bytes).collect(),
+        ]
     }
 
     #[test]
-    fn files_of_any_two_forms_can_be_concatenated() {
-        // In UTF-16, one byte of the character in the comment is that of LF.
-        for first in forms("# \u{4e0a}\n\na:1\n") {
-            for second in forms("b:2\nc:3") {
-                let both = [&first[..], &second].concat();
-                assert_eq!(decode(&both), "# \u{4e0a}\n\na:1\nb:2\nc:3\n", "{both:?}");
+    fn files_of_one_encoding_can_be_concatenated() {
+        for end in ["\n", "\r\n", " \t\r\n", "\r\r\n"] {
+            // In UTF-16, one byte of the character in the comment is that of LF.
+            let both = "\u{feff}# \u{4e0a}\n\na:1\n\u{feff}b:2\nc:3".replace('\n', end);
+            for file in encodings(&both) {
+                let text = decode(&file);
+                assert_eq!(text.as_deref(), Ok("# \u{4e0a}\n\na:1\nb:2\nc:3\n"));
             }
+        }
+    }
+
+    #[test]
+    fn utf_16_needs_a_mark_at_the_start_of_the_file() {
+        let [plain, little, big] = encodings("a:1\n");
+        let [_, marked, _] = encodings("\u{feff}b:2\n");
+        for file in [little, big, [plain, marked].concat()] {
+            assert_eq!(decode(&file), Err(DecodeError), "{file:?}");
         }
     }
 
@@ -180,13 +175,14 @@ mod tests {
             "\u{feff}a:1\u{feff}b:2",
             "\u{a0}a:\u{200b}1\nb:2\u{1a}",
         ] {
-            assert_eq!(decode(file.as_bytes()), "a:1\nb:2\n", "{file:?}");
+            let text = decode(file.as_bytes());
+            assert_eq!(text.as_deref(), Ok("a:1\nb:2\n"), "{file:?}");
         }
     }
 
     #[test]
     fn an_error_quotes_the_line_but_no_secret() {
-        let error = |file: &[u8]| entries(&decode(file)).next().map(|it| it.expected("X"));
+        let error = |file: &[u8]| Some(entries(&decode(file).ok()?).next()?.expected("X"));
         let error = |file: &[u8]| error(file).expect("the file has an entry");
         assert_eq!(
             error("# a\n\na\u{2013}b # c".as_bytes()),
@@ -199,6 +195,7 @@ mod tests {
         ] {
             assert!(!error(secret).contains("c2Vj"), "{}", error(secret));
         }
+        assert!(error(b"\xff\xfe\n\0a:1\n").contains("mixes encodings"));
         assert!(error(&b"a.".repeat(9000)).len() < 2 * MAX_QUOTE);
     }
 
@@ -207,7 +204,7 @@ mod tests {
         fn any_bytes_can_be_read(
             bytes in prop::collection::vec(prop::sample::select(b"\0\n\ra#\xff\xfe\xd8".to_vec()), 0..20)
         ) {
-            for line in entries(&decode(&bytes)) {
+            for line in entries(&decode(&bytes).unwrap_or_default()) {
                 prop_assert!(!line.expected("X").contains(char::is_control));
             }
         }

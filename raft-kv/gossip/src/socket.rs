@@ -51,10 +51,10 @@ impl Socket {
         if let (true, IpAddr::V4(ip)) = (self.is_ipv6, to.ip()) {
             to.set_ip(ip.to_ipv6_mapped().into());
         }
-        for datagram in self.wire.encode(packet).unwrap_or_default() {
-            if let Err(error) = self.udp.send_to(&datagram, to).await {
-                tracing::debug!("cannot send gossip to {to}: {error}");
-            }
+        if let Some(datagram) = self.wire.encode(packet)
+            && let Err(error) = self.udp.send_to(&datagram, to).await
+        {
+            tracing::debug!("cannot send gossip to {to}: {error}");
         }
     }
 

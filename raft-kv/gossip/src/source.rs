@@ -134,7 +134,9 @@ async fn read_hosts(path: PathBuf) -> Result<Vec<String>, Error> {
     let file = path.clone();
     let bytes = spawn_blocking(move || read_small_file(&file)).await;
     let bytes = bytes.map_err(|error| Error::Unreadable(path.clone(), error.into()))??;
-    parse_hosts(&text::decode(&bytes)).map_err(|why| Error::InvalidHost(path, why))
+    let text = text::decode(&bytes);
+    let text = text.map_err(|error| Error::Unreadable(path.clone(), io::Error::other(error)))?;
+    parse_hosts(&text).map_err(|why| Error::InvalidHost(path, why))
 }
 
 fn parse_hosts(file: &str) -> Result<Vec<String>, String> {

@@ -14,6 +14,7 @@ mod key;
 use std::fs::File;
 use std::hash::{BuildHasher, RandomState};
 use std::io::Read;
+use std::iter::once;
 use std::path::Path;
 use std::sync::Arc;
 
@@ -84,10 +85,10 @@ pub(crate) enum Answer {
 #[derive(Clone)]
 pub(crate) struct Wire(Option<Arc<Keys>>);
 
-/// The keys that are derived from [`key::Secrets`].
 struct Keys {
-    sent: Vec<Prk>,
-    accepted: Vec<Prk>,
+    shared: Prk,
+    /// Only for decrypting: see [`key::sent_by_previous_release`].
+    previous: Vec<Prk>,
 }
 
 impl Wire {
@@ -99,37 +100,45 @@ impl Wire {
         if secret.len() < MIN_KEY {
             return Err(Error::ShortKey(path.to_owned()));
         }
+        if key::as_text(&secret).is_none() && key::resembles_text(&secret) {
+            tracing::warn!(
+                "every byte of the gossip key in {} counts, because it is not {MIN_KEY} or more \
+                 ASCII characters in UTF-8, or in UTF-16 with a byte order mark. Give all nodes \
+                 identical copies of the file",
+                path.display()
+            );
+        }
         Ok(Wire::with_key(&secret))
     }
 
-    fn with_key(secret: &[u8]) -> Self {
-        let secrets = key::Secrets::of(secret);
+    fn with_key(file: &[u8]) -> Self {
+        let text = key::as_text(file);
+        let previous = text.iter().flat_map(|it| key::sent_by_previous_release(it));
         let salt = Salt::new(HKDF_SHA256, b"gossip 1");
-        let extract = |all: Vec<Vec<u8>>| all.iter().map(|it| salt.extract(it)).collect();
         Wire(Some(Arc::new(Keys {
-            sent: extract(secrets.sent),
-            accepted: extract(secrets.accepted),
+            shared: salt.extract(text.as_ref().map_or(file, String::as_bytes)),
+            previous: previous.map(|it| salt.extract(&it)).collect(),
         })))
     }
 
-    /// Returns the datagrams for a packet: one, unless the key file has comments or an unusual
-    /// form. Returns `None` if the operating system provides no random numbers.
-    pub(crate) fn encode(&self, packet: &Packet) -> Option<Vec<Vec<u8>>> {
+    /// Returns the datagram for a packet, or `None` if the operating system provides no random
+    /// numbers.
+    pub(crate) fn encode(&self, packet: &Packet) -> Option<Vec<u8>> {
         let mut body = postcard::to_allocvec(packet).ok()?;
         if matches!(packet, Packet::Question(..)) {
             body.resize(QUESTION, 0);
         }
-        let Some(keys) = &self.0 else {
-            return Some(vec![[&[PLAIN], &body[..]].concat()]);
-        };
-        let sent = keys.sent.iter();
-        sent.map(|shared| encrypt(shared, body.clone())).collect()
+        match &self.0 {
+            Some(keys) => encrypt(&keys.shared, body),
+            None => Some([&[PLAIN], &body[..]].concat()),
+        }
     }
 
     pub(crate) fn decode(&self, datagram: &[u8]) -> Result<Packet, &'static str> {
         let body = match (datagram, &self.0) {
             ([PLAIN, body @ ..], None) => body.to_vec(),
-            ([ENCRYPTED, sealed @ ..], Some(keys)) => (keys.accepted.iter())
+            ([ENCRYPTED, sealed @ ..], Some(keys)) => once(&keys.shared)
+                .chain(&keys.previous)
                 .find_map(|shared| decrypt(shared, sealed))
                 .ok_or("it is damaged, or its sender uses a different gossip key")?,
             ([PLAIN, ..], Some(_)) => return Err("its sender has no gossip key"),
@@ -199,9 +208,7 @@ mod tests {
     }
 
     fn encode(wire: &Wire, packet: &Packet) -> Vec<u8> {
-        wire.encode(packet)
-            .expect("there are random numbers")
-            .remove(0)
+        wire.encode(packet).expect("there are random numbers")
     }
 
     fn swim(message: Vec<u8>) -> Packet {
@@ -247,16 +254,34 @@ mod tests {
             windows.encode_utf16().flat_map(u16::to_le_bytes).collect(),
             windows.into_bytes(),
         ];
-        let packet = swim(Vec::new());
         for file in &files {
-            let sent = Wire::with_key(file).encode(&packet);
-            let sent = sent.expect("there are random numbers");
-            let reads = |wire: Wire| sent.iter().any(|it| wire.decode(it).is_ok());
-            assert!(files.iter().all(|other| reads(Wire::with_key(other))));
-            assert!(!reads(Wire::with_key(key.to_uppercase().as_bytes())));
-            // A node of version 1 knows only the exact contents of the file.
-            let exact = Salt::new(HKDF_SHA256, b"gossip 1").extract(file);
-            assert!(decrypt(&exact, &sent[0][1..]).is_some());
+            let sent = encode(&Wire::with_key(file), &swim(Vec::new()));
+            assert!(is_encrypted_with(format!("{key}\n").as_bytes(), &sent));
+            let reads = |file: &[u8]| Wire::with_key(file).decode(&sent).is_ok();
+            assert!(files.iter().all(|other| reads(other)));
+            assert!(!reads(key.to_uppercase().as_bytes()));
+        }
+    }
+
+    fn is_encrypted_with(secret: &[u8], datagram: &[u8]) -> bool {
+        let shared = Salt::new(HKDF_SHA256, b"gossip 1").extract(secret);
+        decrypt(&shared, &datagram[1..]).is_some()
+    }
+
+    #[test]
+    fn any_other_key_is_the_exact_contents_of_its_file() {
+        let key = "c2VjcmV0c2VjcmV0c2VjcmV0c2VjcmV0c2VjcmV0c2U=\n";
+        for (file, resembles_text) in [
+            ([&b"\xff\xfe "[..], &[0x93; 28], b"\n"].concat(), false),
+            (format!("Zürich {key}").into_bytes(), true),
+            (
+                key.encode_utf16().flat_map(u16::to_le_bytes).collect(),
+                true,
+            ),
+        ] {
+            let sent = encode(&Wire::with_key(&file), &swim(Vec::new()));
+            assert!(is_encrypted_with(&file, &sent));
+            assert_eq!(key::resembles_text(&file), resembles_text);
         }
     }
 
@@ -264,11 +289,9 @@ mod tests {
     fn a_key_that_begins_like_a_comment_still_counts() {
         for note in ["", "# ours\n", "This is the gossip key of our cluster.\n"] {
             let wire = |key: &str| Wire::with_key(format!("#{key:x<40}\n{note}").as_bytes());
-            let sent = wire("a").encode(&swim(Vec::new()));
-            for datagram in sent.expect("there are random numbers") {
-                assert!(wire("a").decode(&datagram).is_ok());
-                assert!(wire("b").decode(&datagram).is_err());
-            }
+            let datagram = encode(&wire("a"), &swim(Vec::new()));
+            assert!(wire("a").decode(&datagram).is_ok());
+            assert!(wire("b").decode(&datagram).is_err());
         }
     }
 

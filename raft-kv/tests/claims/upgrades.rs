@@ -448,6 +448,76 @@ async fn old_and_new_members_send_each_other_snapshots() {
     }
 }
 
+#[tokio::test]
+async fn old_and_new_members_gossip_however_their_keys_were_saved() {
+    let Some(old) = Release::previous(PREVIOUS_VERSION) else {
+        return;
+    };
+    let (old, new) = (&*old.program, Path::new(PROGRAM));
+    let sandbox = Sandbox::new();
+    let key = "c2VjcmV0c2VjcmV0c2VjcmV0c2VjcmV0c2VjcmV0c2U=";
+    let windows = format!("\u{feff}{key}\r\n");
+    let wide = windows.encode_utf16().flat_map(u16::to_le_bytes).collect();
+    let files = [
+        ("a", format!("{key}\r\n").into_bytes()),
+        ("b", windows.into_bytes()),
+        ("c", key.into()),
+        ("newline", format!("{key}\n").into_bytes()),
+        ("wide", wide),
+        ("comment", format!("# ours\n{key}\n").into_bytes()),
+    ];
+    for (name, contents) in &files {
+        fs::write(sandbox.path(&format!("{name}.key")), contents).unwrap();
+    }
+    let run = |program: &Path, line: &str| {
+        let mut command = Command::new(program);
+        output(command.args(line.split(' ')).current_dir(sandbox.path("")))
+    };
+    let mut members = ["a", "b", "c"].map(|name| {
+        let options = format!("--discover file:peers --gossip-key-file {name}.key");
+        sandbox.plain(name, &options)
+    });
+    let peers = members.each_ref().map(|member| &*member.peer).join("\n");
+    fs::write(sandbox.path("peers"), peers).unwrap();
+    // The new member and the old ones must find each other.
+    for (member, program) in members.iter_mut().zip([old, new, old]) {
+        member.program = program.into();
+        member.spawn();
+        member.logged("no cluster found yet").await;
+    }
+    run(old, "init --discover file:peers --gossip-key-file wide.key").unwrap();
+    for member in &members {
+        member.tolerates(1.0).await;
+    }
+
+    let ask = |program, member: &Member, name| {
+        let peer = &member.peer;
+        run(
+            program,
+            &format!("members {peer} --local --gossip-key-file {name}.key"),
+        )
+        .unwrap()
+    };
+    for (index, program) in [(1, old), (0, new), (1, new), (2, new)] {
+        members[index].stop().await;
+        members[index].program = program.into();
+        members[index].start().await;
+        for member in &members {
+            member.tolerates(1.0).await;
+        }
+        for member in &members {
+            until("all members to be alive", async || {
+                (ask(new, member, "newline").matches("alive").count() == 3).then_some(())
+            })
+            .await;
+            assert!(!member.log().contains("different gossip key"));
+        }
+    }
+    for (name, _) in &files {
+        assert!(ask(old, &members[0], name).contains("alive"), "{name}");
+    }
+}
+
 /// The later releases read the newer formats too, so only this one can prove that this program still
 /// writes the old ones. The two cannot share a cluster, so they take turns.
 #[tokio::test]

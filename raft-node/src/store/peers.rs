@@ -95,8 +95,10 @@ impl<D: Directory> PeerStore for PeerFile<D> {
             Ok(bytes)
         };
         let bytes = read().map_err(|error| self.failed("read", &error))?;
+        let text = text::decode(&bytes);
+        let text = text.map_err(|error| self.failed("read", &io::Error::other(error)))?;
         let mut peers = BTreeMap::new();
-        for line in text::entries(&text::decode(&bytes)) {
+        for line in text::entries(&text) {
             let (id, address) = parse(line.text).ok_or_else(|| {
                 let file = self.directory.describe(self.name);
                 StoreError::new(format!("{file}, {}", line.expected("ID=HOST:PORT")))
@@ -152,9 +154,14 @@ mod tests {
         let edited = "\u{feff}# moved\r\n 1 = a:1 \r\n\r\n20=[::1]:2";
         directory.write(NAME, edited.into());
         assert_eq!(file.load().expect("the edited file is valid"), peers);
-        let pasted = "1=a:1 # rack 4\r\n\u{feff}20=[::1]:2\r\n".encode_utf16();
+        let pasted = "\u{feff}1=a:1 # rack 4\r\n\u{feff}20=[::1]:2\r\n".encode_utf16();
         directory.write(NAME, pasted.flat_map(u16::to_le_bytes).collect());
         assert_eq!(file.load().expect("the edited file is valid"), peers);
+        directory.write(NAME, b"# Z\xfcrich\n1=a:1\n20=[::1]:2\n".into());
+        assert_eq!(file.load().expect("a comment may have any bytes"), peers);
+        directory.write(NAME, b"1=a:1\n2\0=\0b\0:\x002\0".into());
+        let error = file.load().expect_err("the encodings differ").to_string();
+        assert!(error.contains(NAME) && error.contains("UTF-8"), "{error}");
         for wrong in ["a:1", "x=a:1", "0=a:1", "1="] {
             directory.write(NAME, format!("# a\n{wrong}\n").into());
             let error = file.load().expect_err("the line is invalid").to_string();

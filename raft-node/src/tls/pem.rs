@@ -13,6 +13,10 @@ use crate::text::{self, Line};
 /// The maximum size of a file, in bytes.
 const MAX_FILE: u64 = 1 << 20;
 
+/// The dashes of a boundary in UTF-8, and in the other byte order, when they are read as UTF-16.
+/// Such a block would pass for the text between two blocks.
+const MISREAD_DASHES: [&str; 2] = ["\u{2d2d}\u{2d2d}", "\u{2d00}\u{2d00}"];
+
 /// Returns the blocks of a file in the standard form, without the text around them.
 pub(super) fn read(path: &Path) -> Result<String, String> {
     let mut bytes = Vec::new();
@@ -20,7 +24,17 @@ pub(super) fn read(path: &Path) -> Result<String, String> {
     if read.map_err(|error| error.to_string())? as u64 > MAX_FILE {
         return Err("it is larger than 1 MiB".to_owned());
     }
-    blocks(&text::decode(&bytes))
+    let text = text::decode(&bytes).map_err(|error| {
+        format!("expected the PEM format, but {error}. To convert DER, use `openssl`")
+    })?;
+    if MISREAD_DASHES.iter().any(|dashes| text.contains(dashes)) {
+        return Err(
+            "it begins in UTF-16 and goes on in another encoding. Save each part as UTF-8, and \
+             concatenate them again"
+                .to_owned(),
+        );
+    }
+    blocks(&text)
 }
 
 fn blocks(text: &str) -> Result<String, String> {
@@ -83,4 +97,38 @@ fn unexpected(line: Line<'_>, boundary: &str) -> String {
         "line {}: expected base64 or the PEM boundary `-----{boundary}-----`, on a line of its own",
         line.number
     )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn concatenated_files_give_all_their_blocks_or_an_error() {
+        let block = "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n";
+        let mut forms = Vec::new();
+        for text in [block, block.trim_end(), &block.replace('\n', "\r\n")] {
+            let marked = format!("\u{feff}{text}");
+            let units = || marked.encode_utf16();
+            forms.extend([
+                ("UTF-8", Vec::from(text)),
+                ("UTF-8", marked.clone().into()),
+                ("UTF-16LE", units().flat_map(u16::to_le_bytes).collect()),
+                ("UTF-16BE", units().flat_map(u16::to_be_bytes).collect()),
+            ]);
+        }
+        let file = tempfile::NamedTempFile::new().expect("a file can be created");
+        for (first, a) in &forms {
+            for (second, b) in &forms {
+                std::fs::write(&file, [&a[..], b].concat()).expect("the file can be written");
+                let read = read(file.path());
+                if first == second {
+                    assert_eq!(read, Ok(block.repeat(2)), "{first}");
+                } else {
+                    let why = read.expect_err("the encodings differ");
+                    assert!(why.contains("as UTF-8"), "{first}, {second}: {why}");
+                }
+            }
+        }
+    }
 }

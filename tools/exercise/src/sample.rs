@@ -163,11 +163,8 @@ fn hash(text: &str) -> u64 {
 
 /// Quotes a word for a POSIX shell, if necessary.
 pub(crate) fn quoted(word: &str) -> String {
-    let is_plain = |letter: char| letter.is_ascii_alphanumeric() || "-_./".contains(letter);
-    if !word.is_empty() && word.chars().all(is_plain) {
-        return word.to_owned();
-    }
-    format!("'{}'", word.replace('\'', r"'\''"))
+    // Quoting fails only for a NUL, which no argument or path can contain.
+    shlex::try_quote(word).map_or_else(|_| format!("{word:?}"), Into::into)
 }
 
 /// Whether the checks of `task` depend on `file`, a path relative to `root`.
@@ -314,7 +311,7 @@ mod tests {
     fn the_command_that_repeats_a_sample_quotes_its_seed() {
         assert_eq!(
             sample("it's $x").command(&["01".to_owned()]),
-            r"cargo exercise verify 01 --sample 'it'\''s $x'"
+            r#"cargo exercise verify 01 --sample "it's "'$x'"#
         );
     }
 }

@@ -22,7 +22,7 @@ pub enum FileError {
     #[error("it is too large for a configuration file")]
     TooLarge,
     /// It is not text in a supported encoding.
-    #[error("it is neither UTF-8 nor UTF-16. Save it as UTF-8")]
+    #[error("it is neither UTF-8 nor UTF-16 with a byte order mark. Save it as UTF-8")]
     Encoding,
     /// The line with this number has this mistake.
     #[error("line {0}: {1}")]
@@ -56,18 +56,10 @@ pub(super) fn read(path: &Path, findings: &mut Findings) -> Result<Vec<Given>, F
 
 /// Decodes UTF-8, or UTF-16 with a byte order mark.
 fn decode(bytes: &[u8]) -> Option<String> {
-    let unit = match bytes {
-        [0xff, 0xfe, ..] => u16::from_le_bytes,
-        [0xfe, 0xff, ..] => u16::from_be_bytes,
-        _ => return without_mark(str::from_utf8(bytes).ok()?),
-    };
-    let units: Vec<_> = bytes.as_chunks().0.iter().map(|pair| unit(*pair)).collect();
-    without_mark(&String::from_utf16(&units).ok()?)
-}
-
-fn without_mark(text: &str) -> Option<String> {
-    // The parser takes a null character for the end of the file.
-    (!text.contains('\0')).then(|| text.replace('\u{feff}', ""))
+    let (text, _, is_malformed) = encoding_rs::UTF_8.decode(bytes);
+    // The parser takes a null character for the end of the file. Concatenated files have several
+    // marks.
+    (!is_malformed && !text.contains('\0')).then(|| text.replace('\u{feff}', ""))
 }
 
 /// Returns the setting that an entry is for. If it has a value but no setting, notes that.
@@ -199,6 +191,10 @@ peer-transport-security:
         ] {
             let why = settings(text.as_bytes()).expect_err(text);
             assert!(why.contains(cause) && !why.contains("hush"), "{why}");
+        }
+        for bytes in [&b"name: caf\xe9"[..], b"a\0:\0 \0b\0", b"\xff\xfea\0:"] {
+            let why = settings(bytes).expect_err("the encoding is not supported");
+            assert!(why.ends_with("Save it as UTF-8"), "{why}");
         }
     }
 }

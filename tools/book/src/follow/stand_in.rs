@@ -262,5 +262,7 @@ fn remove(folder: &Path) -> io::Result<()> {
 
 /// Quotes a path for the shell.
 pub(super) fn quoted(path: &Path) -> String {
-    format!("'{}'", path.to_string_lossy().replace('\'', r"'\''"))
+    let path = path.to_string_lossy();
+    let quoted = shlex::try_quote(&path).expect("a path has no NUL");
+    quoted.into_owned()
 }

@@ -186,7 +186,8 @@ fn compiler_errors_name_the_student_s_file() {
 #[test]
 fn a_file_that_the_compiler_cannot_read_is_named() {
     let tiny = Tiny::new();
-    let utf16: Vec<u8> = RIGHT.encode_utf16().flat_map(u16::to_le_bytes).collect();
+    let marked = format!("\u{feff}{RIGHT}");
+    let utf16: Vec<u8> = marked.encode_utf16().flat_map(u16::to_le_bytes).collect();
     let triple = "exercises/01-tiny/src/triple.rs";
     for (file, content, pieces) in [
         (

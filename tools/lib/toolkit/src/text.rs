@@ -3,13 +3,15 @@
 //! Editors and shells save the same text in different forms: with a byte-order mark, as UTF-16 (`>`
 //! in Windows PowerShell), with CRLF line endings, without a newline at the end. All these forms
 //! are normalized to text that has no byte-order mark and ends each line with `\n`. A file that is
-//! neither UTF-8 nor UTF-16 causes an error that gives the line and the column. This module does
-//! not try other encodings, because a wrong guess would change the text silently.
+//! neither UTF-8 nor UTF-16 with a mark causes an error that gives the line and the column. This
+//! module does not try other encodings, because a wrong guess would change the text silently.
 
 use std::fmt;
 use std::fs::File;
 use std::io::{self, Read as _};
 use std::path::{Path, PathBuf};
+
+use encoding_rs::UTF_8;
 
 use crate::failure::Failure;
 
@@ -35,17 +37,24 @@ pub fn read(path: &Path) -> Result<String, ReadError> {
     decode(&bytes).map_err(|error| failed(Reason::Encoding(error)))
 }
 
-/// Decodes the content of a text file: UTF-8, or UTF-16 with a byte-order mark. UTF-16 without a
-/// mark is recognized if most characters are ASCII, as in code, diffs and JSON.
+/// Decodes the content of a text file: UTF-8, or UTF-16 with a byte-order mark.
 pub fn decode(bytes: &[u8]) -> Result<String, DecodeError> {
-    let text = match bytes {
-        [0xFF, 0xFE, rest @ ..] => utf16(rest, u16::from_le_bytes)?,
-        [0xFE, 0xFF, rest @ ..] => utf16(rest, u16::from_be_bytes)?,
-        _ if is_ascii_in_utf16(bytes, 1) => utf16(bytes, u16::from_le_bytes)?,
-        _ if is_ascii_in_utf16(bytes, 0) => utf16(bytes, u16::from_be_bytes)?,
-        _ => utf8(bytes)?,
-    };
-    Ok(with_plain_lines(text.trim_start_matches(MARK)))
+    let (text, encoding, is_malformed) = UTF_8.decode(bytes);
+    if let Some((before, _)) = text.split_once('\0') {
+        return Err(DecodeError::after(before, Found::Nul));
+    }
+    if !is_malformed {
+        return Ok(with_plain_lines(text.trim_start_matches(MARK)));
+    }
+    Err(match bytes.utf8_chunks().next() {
+        Some(chunk) if encoding == UTF_8 => {
+            DecodeError::after(chunk.valid(), Found::NotUtf8(chunk.invalid()[0]))
+        }
+        _ => {
+            let before = text.split(char::REPLACEMENT_CHARACTER).next();
+            DecodeError::after(before.unwrap_or_default(), Found::NotUtf16)
+        }
+    })
 }
 
 /// Whether a program that reads only UTF-8, such as the Rust compiler, can read `bytes`.
@@ -53,49 +62,6 @@ pub fn is_utf8(bytes: &[u8]) -> bool {
     // ASCII text that is encoded as UTF-16 is also valid UTF-8, but every second byte is NUL. So
     // reject text that contains a NUL.
     str::from_utf8(bytes).is_ok_and(|text| !text.contains('\0'))
-}
-
-/// Whether most byte pairs encode an ASCII character in UTF-16. `high` is the position of the zero
-/// byte in a pair.
-fn is_ascii_in_utf16(bytes: &[u8], high: usize) -> bool {
-    let is_ascii = |pair: &&[u8]| pair[high] == 0 && (1..0x80).contains(&pair[1 - high]);
-    let ascii = bytes.chunks_exact(2).filter(is_ascii).count();
-    ascii > bytes.len() / 4
-}
-
-fn utf8(bytes: &[u8]) -> Result<String, DecodeError> {
-    let text = str::from_utf8(bytes).map_err(|error| {
-        let (valid, rest) = bytes.split_at(error.valid_up_to());
-        let before = String::from_utf8_lossy(valid);
-        DecodeError::after(&before, Found::NotUtf8(rest[0]))
-    })?;
-    without_nul(text.to_owned())
-}
-
-fn utf16(bytes: &[u8], unit: fn([u8; 2]) -> u16) -> Result<String, DecodeError> {
-    let pairs = bytes.chunks_exact(2);
-    let is_cut_off = !pairs.remainder().is_empty();
-    let units = pairs.map(|pair| unit([pair[0], pair[1]]));
-    let mut text = String::with_capacity(bytes.len() / 2);
-    for decoded in char::decode_utf16(units) {
-        match decoded {
-            Ok(letter) => text.push(letter),
-            Err(_) => return Err(DecodeError::after(&text, Found::NotUtf16)),
-        }
-    }
-    if is_cut_off {
-        return Err(DecodeError::after(&text, Found::NotUtf16));
-    }
-    without_nul(text)
-}
-
-/// Rejects text with a NUL character. Programs, archives and pictures contain such characters, but
-/// text files do not.
-fn without_nul(text: String) -> Result<String, DecodeError> {
-    match text.find('\0') {
-        Some(at) => Err(DecodeError::after(&text[..at], Found::Nul)),
-        None => Ok(text),
-    }
 }
 
 /// Ends each line with `\n`, including the last.
@@ -175,7 +141,10 @@ impl fmt::Display for DecodeError {
         match self.found {
             Found::NotUtf8(byte) => write!(f, "the byte 0x{byte:02X} is not valid UTF-8")?,
             Found::NotUtf16 => f.write_str("the text is not valid UTF-16")?,
-            Found::Nul => f.write_str("there is a NUL character, so this is not a text file")?,
+            Found::Nul => f.write_str(
+                "there is a NUL character, so this is UTF-16 without a byte-order mark, or not a \
+                 text file",
+            )?,
         }
         let DecodeError { line, column, .. } = self;
         write!(f, " (line {line}, column {column}). Save the file as UTF-8")
@@ -206,8 +175,6 @@ mod tests {
             ("no final newline", TEXT.trim_end().as_bytes().to_vec()),
             ("UTF-16LE", utf16(&marked, u16::to_le_bytes)),
             ("UTF-16BE", utf16(&marked, u16::to_be_bytes)),
-            ("UTF-16LE, no mark", utf16(TEXT, u16::to_le_bytes)),
-            ("UTF-16BE, no mark", utf16(TEXT, u16::to_be_bytes)),
             (
                 "as PowerShell writes it",
                 utf16(&format!("{MARK}{windows}"), u16::to_le_bytes),
@@ -243,6 +210,8 @@ mod tests {
                 b"PK\x03\x04\x14\0\0\0\x08\0",
                 "not a text file (line 1, column 6)",
             ),
+            (b"a\0\xEB\0", "UTF-16 without a byte-order mark"),
+            (b"\0a\0\n", "UTF-16 without a byte-order mark"),
             (b"a stray NUL\0 in a text", "(line 1, column 12)"),
         ] {
             let error = decode(bytes).unwrap_err().to_string();
