@@ -50,6 +50,7 @@ fn a_candidate_that_was_passed_over_is_never_a_zero() {
         ],
         &[("anna_1_1001_run.sh", QUITS), ("anna_1_1002_run.sh", QUITS)],
         &[("anna/raft.pdf", "%PDF")],
+        &[("anna/raft.py", "u\0t\0f\0")],
         &[("anna/raft.py", STARTER), ("anna/answer.txt", PYTHON)],
         &[("anna/report.pdf", ""), ("whose.py", PYTHON)],
         &[("anna/ben/run.sh", QUITS), ("anna/chris/run.sh", QUITS)],

@@ -300,10 +300,12 @@ impl<'a, 'b> Search<'a, 'b> {
             let bytes = is_small.then(|| fs::read(path).ok()).flatten();
             String::from_utf8_lossy(&bytes.unwrap_or_default()).into_owned()
         };
-        let text = if is_source {
-            read_answer(path).unwrap_or_else(|_| lossy())
-        } else {
-            String::new()
+        let text = match is_source.then(|| read_answer(path)) {
+            Some(Err(why)) if lossy().contains('\0') => {
+                self.obstacle(path, &why);
+                return true;
+            }
+            text => text.map_or(String::new(), |it| it.unwrap_or_else(|_| lossy())),
         };
         let (forms, likeness) = engines::recognize(path, name, &text, self.named);
         let is_of_starter = likeness != Likeness::Neither || engines::is_library(&plain);
