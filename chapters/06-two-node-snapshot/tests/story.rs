@@ -1,9 +1,12 @@
 //! A node that needs discarded entries gets a snapshot instead.
 //! Watch one story with `cargo test -q --test story NAME -- --nocapture`.
 
-// The module `small` is the program in `src`.
-use ch06_two_node_snapshot::small::Result;
-use ch06_two_node_snapshot::small::cluster::Cluster;
+#[allow(dead_code, unreachable_pub)]
+#[path = "../src/main.rs"]
+mod program;
+
+use program::Result;
+use program::cluster::Cluster;
 use raft_kernel::Storage;
 
 /// Node 1 applies 10 and 20, discards its log, and applies 30. Then it adds node 2.

@@ -1,9 +1,12 @@
 //! The state is now a sum, and each node compacts its own log.
 //! Watch one story with `cargo test -q --test story NAME -- --nocapture`.
 
-// The module `small` is the program in `src`.
-use ch07_detour_change_state_machine::small::Result;
-use ch07_detour_change_state_machine::small::cluster::Cluster;
+#[allow(dead_code, unreachable_pub)]
+#[path = "../src/main.rs"]
+mod program;
+
+use program::Result;
+use program::cluster::Cluster;
 use raft_kernel::Storage;
 
 /// Node 1 adds up the numbers from 1 to 100, in entries 3 to 102.

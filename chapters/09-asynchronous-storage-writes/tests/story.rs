@@ -1,10 +1,13 @@
 //! A command is committed when a majority of the disks have it, whichever these are.
 //! Watch one story with `cargo test -q --test story NAME -- --nocapture`.
 
-// The module `small` is the program in `src`.
-use ch09_asynchronous_storage_writes::small::Result;
-use ch09_asynchronous_storage_writes::small::cluster::Cluster;
-use ch09_asynchronous_storage_writes::small::script::ALL;
+#[allow(dead_code, unreachable_pub)]
+#[path = "../src/main.rs"]
+mod program;
+
+use program::Result;
+use program::cluster::Cluster;
+use program::script::ALL;
 
 #[test]
 fn the_followers_can_commit_without_the_leaders_disk() -> Result<()> {

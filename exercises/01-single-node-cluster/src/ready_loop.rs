@@ -1,6 +1,6 @@
 //! Write: the loop that drives the engine.
 //!
-//! The tests use code from our demos in `demos/`, not your crate.
+//! The tests use the nodes in `tools/lib/test-nodes`, not your crate.
 //!
 //! Write both functions without looking at the chapter's code. `turn` does the work of one `Ready`.
 //! `lead` runs the loop and ticks the node until it is the leader. It must also terminate if the
@@ -14,8 +14,8 @@
 //! `ready.append.entries`, `ready.append.hard_state` and `ready.apply.entries`. The storage has
 //! `append` and `set_hard_state`, and an entry has `conf_change()`.
 
-use ch01_single_node_cluster::Result;
 use raft_kernel::{MemoryStorage, RawNode, Role};
+use test_nodes::Result;
 
 /// One turn of the loop: takes a `Ready`, does its work, and reports that it is done. Call it only
 /// when there is a `Ready`.

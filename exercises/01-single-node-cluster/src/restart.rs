@@ -1,6 +1,6 @@
 //! Extend: start again after a crash.
 //!
-//! The tests use code from our demos in `demos/`, not your crate.
+//! The tests use the nodes in `tools/lib/test-nodes`, not your crate.
 //!
 //! A crash destroys the engine, and leaves only the storage. Your `run` always calls `bootstrap`,
 //! which fails if the cluster exists already. Write a function that starts a node from any storage
@@ -15,8 +15,8 @@
 //! elected again and again, until `run` gives up after 100 ticks. Watch the terms, and then
 //! restore that line.
 
-use ch01_single_node_cluster::Result;
 use raft_kernel::{Config, MemoryStorage, RawNode, Storage};
+use test_nodes::Result;
 
 /// Starts the only node of a cluster. Creates the cluster, unless the storage already holds it.
 pub fn start(config: &Config, storage: &MemoryStorage) -> Result<RawNode<MemoryStorage>> {

@@ -11,4 +11,4 @@ pub mod prediction;
 pub mod waiting;
 
 // An answer may use this crate, but no starter does.
-use ch02_single_node_proposals as _;
+use test_nodes as _;

@@ -1,6 +1,6 @@
 //! Predict: what the state machine holds, turn by turn.
 //!
-//! The tests use code from our demos in `demos/`, not your crate.
+//! The tests use the nodes in `tools/lib/test-nodes`, not your crate.
 //!
 //! A client proposes command 5 to a new node before there is a leader. The node refuses it. Then
 //! the node becomes the leader and finishes all of its work. These steps follow:
@@ -12,7 +12,7 @@
 //! 5. turn the loop once
 //!
 //! Predict what the state machine contains after each turn, and where 30 is in the log. The tests
-//! run the demo's node and check your prediction.
+//! run our node and check your prediction.
 
 /// What you expect.
 #[derive(Clone, Debug, PartialEq, Eq)]

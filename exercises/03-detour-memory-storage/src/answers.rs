@@ -1,6 +1,6 @@
 //! Write: the reading half of a storage.
 //!
-//! The tests use code from our demos in `demos/`, not your crate.
+//! The tests use the cases in `tools/lib/storage-cases`, not your crate.
 //!
 //! A `Log` is what the engine reads: the dummy entry and the entries after it. Write its four
 //! methods. They must return the same results as the engine's own `MemoryStorage`, errors included.

@@ -1,6 +1,6 @@
 //! Break: four wrong storages.
 //!
-//! The tests use code from our demos in `demos/`, not your crate.
+//! The tests use the cases in `tools/lib/storage-cases`, not your crate.
 //!
 //! Each of them behaves like `MemoryStorage`, except for one bug that rarely shows up. For each,
 //! find a few operations that expose it.
@@ -15,8 +15,8 @@
 //! These operations change the storage: `append(&[(1, 1), (2, 1)])` appends entries 1 and 2, both
 //! of term 1. `Operation::CreateSnapshot(2)` and `Operation::Compact(2)` take an index.
 
-use ch03_detour_memory_storage::Operation;
 use raft_kernel::{Entry, Index, Payload, Term};
+use storage_cases::Operation;
 
 /// Appends entries with these indexes and terms. Each carries a command of ten bytes.
 pub fn append(places: &[(Index, Term)]) -> Operation {

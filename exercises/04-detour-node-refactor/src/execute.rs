@@ -10,13 +10,13 @@
 //! must still work.
 //!
 //! When it works, copy this file into your `src`, add `pub mod execute;` to `main.rs`, and replace
-//! `ch04_detour_node_refactor::small` with `super`. At the end of `run`, print the result of
+//! `test_nodes::page::ch04` with `super`. At the end of `run`, print the result of
 //! `execute::execute(&mut node, &[&[40], &[5, 0]])`, and then the state.
 
-use ch04_detour_node_refactor::small::Result;
-use ch04_detour_node_refactor::small::node::Node;
-use ch04_detour_node_refactor::small::state::State;
 use raft_kernel::Role;
+use test_nodes::page::ch04::Result;
+use test_nodes::page::ch04::node::Node;
+use test_nodes::page::ch04::state::State;
 
 /// Applies all of the commands in order, or none of them. For a cluster of one.
 pub fn execute(node: &mut Node, commands: &[&[u8]]) -> Result<()> {

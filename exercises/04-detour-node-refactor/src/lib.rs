@@ -17,4 +17,4 @@ pub mod prediction;
 pub mod window;
 
 // An answer still compiles after the last step of its task has changed its imports to `super`.
-use ch04_detour_node_refactor::small::{Result, node, state};
+use test_nodes::page::ch04::{Result, node, state};

@@ -1,6 +1,6 @@
 //! Write: a node that owns its three parts.
 //!
-//! The tests use code from our demos in `demos/`, not your crate.
+//! The tests use the nodes in `tools/lib/test-nodes`, not your crate.
 //!
 //! The chapter's `Node` supports only one kind of state machine, and has no peers to send messages
 //! to. Yours works with any state machine, and sends messages. Write `start` and `turn`. Everything
@@ -15,8 +15,8 @@
 //! `Payload::ConfChange(change)` or `Payload::Empty`. A configuration change goes to the engine:
 //! `self.raft.apply_conf_change(change)?`.
 
-use ch01_single_node_cluster::Result;
 use raft_kernel::{ConfChange, Config, MemoryStorage, Message, Payload, RawNode, Status};
+use test_nodes::Result;
 
 /// What a node needs from its state machine.
 pub trait Machine {

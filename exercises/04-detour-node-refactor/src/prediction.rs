@@ -1,6 +1,6 @@
 //! Predict: two nodes whose parts are mixed up.
 //!
-//! The tests use code from our demos in `demos/`, not your crate.
+//! The tests use the nodes in `tools/lib/test-nodes`, not your crate.
 //!
 //! Chapter 2 has no `Node`. Its loop takes three values: `turn(raft, storage, state)`. Suppose
 //! that there are two such nodes, A and B. Each is the leader of its own cluster and has finished

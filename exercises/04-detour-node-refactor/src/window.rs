@@ -1,8 +1,8 @@
 //! Break: damage a node through a loophole.
 //!
-//! The tests use code from our demos in `demos/`, not your crate.
+//! The tests use the nodes in `tools/lib/test-nodes`, not your crate.
 //!
-//! The fields of the demo's `Node` are private, so that no other code can change them. One
+//! The fields of the tests' `Node` are private, so that no other code can change them. One
 //! loophole remains: a node lets others read its storage, and any code that has a `MemoryStorage`
 //! can write to it. In this task, you get the storage with `node.storage()`. Use this loophole to
 //! cause three kinds of damage.
@@ -14,10 +14,9 @@
 //! `stored_entries(storage)?`, which returns all entries. `Payload::Command(vec![99].into())` is
 //! the payload with command 99.
 
-use ch01_single_node_cluster::Result;
-use ch01_single_node_cluster::story::stored_entries;
-use ch04_detour_node_refactor::Node;
 use raft_kernel::{HardState, Payload};
+use test_nodes::owning_node::Node;
+use test_nodes::{Result, stored_entries};
 
 /// Makes the node vote a second time in the same term after a restart.
 pub fn make_it_vote_twice(node: &Node) -> Result<()> {

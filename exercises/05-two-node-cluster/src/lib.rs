@@ -14,4 +14,4 @@ pub mod story;
 pub mod verdict;
 
 // An answer still compiles after the last step of its task has changed its imports to `super`.
-use ch05_two_node_cluster::small::{Result, node};
+use test_nodes::page::ch05::{Result, node};

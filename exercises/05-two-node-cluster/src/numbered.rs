@@ -1,6 +1,6 @@
 //! Extend: commands that may arrive twice.
 //!
-//! The tests use code from our demos in `demos/`, not your crate.
+//! The tests use the nodes in `tools/lib/test-nodes`, not your crate.
 //!
 //! After `Unknown`, a client cannot know whether its command was applied. Retrying could apply it
 //! twice, unless the state machine recognizes the command. So clients number their commands. A

@@ -5,8 +5,8 @@ use std::collections::VecDeque;
 use std::ops::{Deref, DerefMut};
 use std::sync::mpsc::{Sender, channel};
 
-use ch05_two_node_cluster::small::{Result, cluster, show, words};
 use raft_kernel::{EntryId, Message, MessageBody, NodeId};
+use test_nodes::page::ch05::{Result, cluster, show, words};
 
 /// Which log a voter takes to be the more up to date.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -21,8 +21,8 @@
 //! `git apply labs/33-longer-log-wins/change.diff` in the repository's folder. The same command
 //! with `--reverse` repairs the engine.
 
-use ch05_two_node_cluster::small::Result;
-use ch05_two_node_cluster::small::script::ALL;
+use test_nodes::page::ch05::Result;
+use test_nodes::page::ch05::script::ALL;
 
 use crate::stage::Cluster;
 

@@ -11,4 +11,4 @@ pub mod sessions;
 pub mod story;
 
 // An answer still compiles after the last step of its task has changed its imports to `super`.
-use ch07_detour_change_state_machine::small::{Result, state};
+use test_nodes::page::ch07::{Result, state};

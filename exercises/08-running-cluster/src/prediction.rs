@@ -1,6 +1,6 @@
 //! Predict: a number during a partition.
 //!
-//! The tests use code from our demos in `demos/`, not your crate.
+//! The tests use the nodes in `tools/lib/test-nodes`, not your crate.
 //!
 //! Node 1 is the leader of nodes 2 and 3, and all three are up to date. Then some links between
 //! them fail silently. At that moment, a client asks node 1 to add a number. Enough time passes for

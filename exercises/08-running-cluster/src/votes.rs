@@ -1,6 +1,6 @@
 //! Write: a witness of votes.
 //!
-//! The tests use code from our demos in `demos/`, not your crate.
+//! The tests use the nodes in `tools/lib/test-nodes`, not your crate.
 //!
 //! At most one leader is elected in a term, because each node votes for at most one candidate in a
 //! term. Write a witness that checks this from outside. A `Witness` cannot see a node's internal

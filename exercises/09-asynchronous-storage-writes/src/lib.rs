@@ -10,4 +10,4 @@ pub mod story;
 pub mod syncing;
 
 // An answer still compiles after the last step of its task has changed its imports to `super`.
-use ch09_asynchronous_storage_writes::small::{Result, node};
+use test_nodes::page::ch09::{Result, node};

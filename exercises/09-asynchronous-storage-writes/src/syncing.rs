@@ -10,14 +10,14 @@
 //! as rarely as possible, and still breaks no promise. If a sync fails, return the error.
 //!
 //! When it works, copy this file into your `src`, add `pub mod syncing;` to `main.rs`, and replace
-//! `ch09_asynchronous_storage_writes::small` with `super`. In `threads.rs`, delete `disk`, and call
+//! `test_nodes::page::ch09` with `super`. In `threads.rs`, delete `disk`, and call
 //! `super::syncing::disk` instead, with a closure that prints a line and sleeps for 10
 //! milliseconds. How many syncs do the thousand numbers take?
 
-use ch09_asynchronous_storage_writes::small::Result;
-use ch09_asynchronous_storage_writes::small::node::persist;
 use crossbeam_channel::{Receiver, Sender};
 use raft_kernel::{AppendWork, MemoryStorage};
+use test_nodes::page::ch09::Result;
+use test_nodes::page::ch09::node::persist;
 
 /// Persists writes in order, and hands each back when it is safe. Ends when the queue is closed.
 pub fn disk(

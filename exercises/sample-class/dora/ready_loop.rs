@@ -1,7 +1,7 @@
 //! Dora knows what a passing test prints.
 
-use ch01_single_node_cluster::Result;
 use raft_kernel::{MemoryStorage, RawNode};
+use test_nodes::Result;
 
 pub fn turn(_: &mut RawNode<MemoryStorage>, _: &MemoryStorage) -> Result<()> {
     Ok(())

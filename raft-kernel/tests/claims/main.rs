@@ -24,6 +24,7 @@ mod dissertation_6_4_reads;
 mod dissertation_9_6_pre_vote;
 mod flow_control;
 mod hostile_input;
+mod memory_storage;
 mod old_configurations;
 mod paper_5_1_terms;
 mod paper_5_2_election;

@@ -48,6 +48,16 @@ fn a_new_node_has_no_ready() {
 }
 
 #[test]
+fn a_node_without_a_configuration_never_starts_an_election() {
+    let mut raft = RawNode::new(&Config::new(1), MemoryStorage::new()).unwrap();
+    for _ in 0..1000 {
+        raft.tick().unwrap();
+    }
+    assert_eq!(raft.role(), Role::Follower);
+    assert!(!raft.has_ready());
+}
+
+#[test]
 fn a_ready_contains_only_changes() {
     let (mut node, storage) = node_of(&[1, 2, 3], plain);
     node.campaign().unwrap();

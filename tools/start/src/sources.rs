@@ -12,7 +12,7 @@ const PROGRAM: [&str; 5] = ["build.rs", "examples", "proto", "src", "tests"];
 /// The tests that the reader does not type.
 const NOT_TYPED: [&str; 3] = ["tests/checks", "tests/lesson.rs", "tests/story.rs"];
 
-/// The reader's manifest is only on the pages. A chapter's own also builds its demo and its checks.
+/// The reader's manifest is only on the pages. A chapter's own also builds its checks.
 pub const MANIFEST: &str = "Cargo.toml";
 
 /// The source files of a crate, as the reader types them.

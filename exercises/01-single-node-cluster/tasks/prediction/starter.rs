@@ -1,6 +1,6 @@
 //! Predict: an election with a long timeout.
 //!
-//! The tests use code from our demos in `demos/`, not your crate.
+//! The tests use the nodes in `tools/lib/test-nodes`, not your crate.
 //!
 //! A node bootstraps a cluster of one, as in the chapter, with one difference: `election_ticks` is
 //! 100 instead of 10. Predict what happens before you run anything. The tests run the node and

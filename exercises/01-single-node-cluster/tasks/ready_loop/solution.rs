@@ -1,7 +1,7 @@
 //! The loop that drives the engine, and a bounded wait for the election.
 
-use ch01_single_node_cluster::Result;
 use raft_kernel::{MemoryStorage, RawNode, Role};
+use test_nodes::Result;
 
 /// One turn of the loop: takes a `Ready`, does its work, and reports that it is done. Call it only
 /// when there is a `Ready`.

@@ -1,7 +1,7 @@
 //! Extend: start again after a crash.
 
-use ch01_single_node_cluster::Result;
 use raft_kernel::{Config, MemoryStorage, RawNode};
+use test_nodes::Result;
 
 /// Starts the only node of a cluster. Creates the cluster, unless the storage already holds it.
 pub fn start(config: &Config, storage: &MemoryStorage) -> Result<RawNode<MemoryStorage>> {

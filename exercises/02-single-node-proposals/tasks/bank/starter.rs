@@ -1,6 +1,6 @@
 //! Write: a state machine that is a bank.
 //!
-//! The tests use code from our demos in `demos/`, not your crate.
+//! The tests use the nodes in `tools/lib/test-nodes`, not your crate.
 //!
 //! Every node of a cluster applies the same commands in the same order, and all nodes must end up
 //! with the same balances. A command has two or three bytes:

@@ -10,7 +10,7 @@
 //! 5. turn the loop once
 //!
 //! Predict what the state machine contains after each turn, and where 30 is in the log. The tests
-//! run the demo's node and check your prediction.
+//! run our node and check your prediction.
 
 /// What you expect.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -1,6 +1,6 @@
 //! Extend: callers that wait for their commands.
 //!
-//! The tests use code from our demos in `demos/`, not your crate.
+//! The tests use the nodes in `tools/lib/test-nodes`, not your crate.
 //!
 //! `Appended { term, index }` says where a command is in the log, but not whether it will stay
 //! there. The caller that proposed it wants to know whether the command has been applied or never

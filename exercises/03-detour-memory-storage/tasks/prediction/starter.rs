@@ -1,6 +1,6 @@
 //! Predict: four operations on one log.
 //!
-//! The tests use code from our demos in `demos/`, not your crate.
+//! The tests use the cases in `tools/lib/storage-cases`, not your crate.
 //!
 //! Start with the log in the chapter's figures: a snapshot up to 3, and the entries 4 (term 1), 5
 //! (term 2) and 6 (term 2). Then run these steps:

@@ -1,7 +1,7 @@
 //! Four wrong storages, and the operations that expose each.
 
-use ch03_detour_memory_storage::Operation;
 use raft_kernel::{Entry, Index, Payload, Term};
+use storage_cases::Operation;
 
 /// Appends entries with these indexes and terms. Each carries a command of ten bytes.
 pub fn append(places: &[(Index, Term)]) -> Operation {

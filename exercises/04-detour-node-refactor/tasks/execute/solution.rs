@@ -1,9 +1,9 @@
 //! Extend: one call for clients.
 
-use ch04_detour_node_refactor::small::Result;
-use ch04_detour_node_refactor::small::node::Node;
-use ch04_detour_node_refactor::small::state::State;
 use raft_kernel::Role;
+use test_nodes::page::ch04::Result;
+use test_nodes::page::ch04::node::Node;
+use test_nodes::page::ch04::state::State;
 
 /// Applies all of the commands in order, or none of them. For a cluster of one.
 pub fn execute(node: &mut Node, commands: &[&[u8]]) -> Result<()> {

@@ -1,7 +1,7 @@
 //! A node that owns its three parts and works in this order: persist, send, apply, advance.
 
-use ch01_single_node_cluster::Result;
 use raft_kernel::{ConfChange, Config, MemoryStorage, Message, Payload, RawNode, Status};
+use test_nodes::Result;
 
 /// What a node needs from its state machine.
 pub trait Machine {

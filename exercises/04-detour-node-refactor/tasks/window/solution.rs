@@ -1,9 +1,8 @@
 //! Three kinds of damage to a node through its storage.
 
-use ch01_single_node_cluster::Result;
-use ch01_single_node_cluster::story::stored_entries;
-use ch04_detour_node_refactor::Node;
 use raft_kernel::{HardState, Payload};
+use test_nodes::owning_node::Node;
+use test_nodes::{Result, stored_entries};
 
 /// Makes the node vote a second time in the same term after a restart.
 pub fn make_it_vote_twice(node: &Node) -> Result<()> {

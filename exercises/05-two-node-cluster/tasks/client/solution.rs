@@ -1,7 +1,7 @@
 //! A client that retries only when it is safe to do so.
 
-use ch05_two_node_cluster::Outcome;
 use raft_kernel::{Index, NodeId};
+use test_nodes::cluster::Outcome;
 
 /// What the client knows at the end.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

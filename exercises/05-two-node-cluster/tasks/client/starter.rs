@@ -1,6 +1,6 @@
 //! Write: a client that draws the right conclusions.
 //!
-//! The tests use code from our demos in `demos/`, not your crate.
+//! The tests use the nodes in `tools/lib/test-nodes`, not your crate.
 //!
 //! A client wants one command to be applied exactly once. It may ask any node. There are three
 //! possibilities: the command was applied, it was not applied, or the outcome is unknown. Decide
@@ -16,8 +16,8 @@
 //! - `Outcome::Refused`, which is only for configuration changes, and does not occur here
 //! - `Outcome::Unknown`
 
-use ch05_two_node_cluster::Outcome;
 use raft_kernel::{Index, NodeId};
+use test_nodes::cluster::Outcome;
 
 /// What the client knows at the end.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

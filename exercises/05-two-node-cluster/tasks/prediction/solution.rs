@@ -9,7 +9,7 @@
 //! 3. Node 2 goes offline. Propose 70 to node 1. One tick passes.
 //! 4. Node 1 stops, too.
 //!
-//! Predict what the proposers learn. The tests run the same steps on the demo's nodes and check
+//! Predict what the proposers learn. The tests run the same steps on our nodes and check
 //! your prediction.
 
 /// What a proposer knows: nothing yet, or an outcome from the page's table.

@@ -1,6 +1,6 @@
 //! Predict: who learns what, and when.
 //!
-//! The tests use code from our demos in `demos/`, not your crate.
+//! The tests use the nodes in `tools/lib/test-nodes`, not your crate.
 //!
 //! There are two voters, as at the end of page 05a's output, and node 1 is the leader. Messages
 //! are delivered by hand. The steps are:
@@ -11,7 +11,7 @@
 //! 3. Node 2 goes offline. Propose 70 to node 1. One tick passes.
 //! 4. Node 1 stops, too.
 //!
-//! Predict what the proposers learn. The tests run the same steps on the demo's nodes and check
+//! Predict what the proposers learn. The tests run the same steps on our nodes and check
 //! your prediction.
 
 /// What a proposer knows: nothing yet, or an outcome from the page's table.

@@ -1,7 +1,7 @@
 //! Write: a story of your own.
 
-use ch05_two_node_cluster::small::Result;
-use ch05_two_node_cluster::small::script::ALL;
+use test_nodes::page::ch05::Result;
+use test_nodes::page::ch05::script::ALL;
 
 use crate::stage::Cluster;
 

@@ -1,8 +1,8 @@
 //! Extend: what became of a proposal?
 
-use ch05_two_node_cluster::small::Result;
-use ch05_two_node_cluster::small::node::Node;
 use raft_kernel::{Index, Payload, Storage, Term};
+use test_nodes::page::ch05::Result;
+use test_nodes::page::ch05::node::Node;
 
 /// What a node knows about a proposal.
 #[derive(Clone, Copy, Debug)]

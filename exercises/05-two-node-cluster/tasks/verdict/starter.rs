@@ -10,12 +10,12 @@
 //! `node.raft().storage()` is the storage of chapter 03.
 //!
 //! When it works, copy this file into your `src`, add `pub mod verdict;` to `main.rs`, and replace
-//! `ch05_two_node_cluster::small` with `super`. In 05a, 40 is entry 7 of term 2. Print
+//! `test_nodes::page::ch05` with `super`. In 05a, 40 is entry 7 of term 2. Print
 //! `verdict::verdict(cluster.node(1)?, 7, 2)?` before and after its messages are delivered.
 
-use ch05_two_node_cluster::small::Result;
-use ch05_two_node_cluster::small::node::Node;
 use raft_kernel::{Index, Storage, Term};
+use test_nodes::page::ch05::Result;
+use test_nodes::page::ch05::node::Node;
 
 /// What a node knows about a proposal.
 #[derive(Clone, Copy, Debug)]

@@ -1,6 +1,6 @@
 //! Extend: keep what others still need.
 //!
-//! The tests use code from our demos in `demos/`, not your crate.
+//! The tests use the nodes in `tools/lib/test-nodes`, not your crate.
 //!
 //! Your `Node::compact` discards every applied entry. A follower that missed a single message
 //! then needs a full snapshot. Here is a better rule:

@@ -11,7 +11,7 @@
 //! 7. Node 3 joins as a voter and catches up.
 //!
 //! Node 1 is still the leader, and has compacted its log once. Predict the snapshot that node 3
-//! receives, and the log that it ends up with. The tests run the same steps on the demo's nodes
+//! receives, and the log that it ends up with. The tests run the same steps on our nodes
 //! and check your prediction.
 
 /// What you expect.

@@ -1,6 +1,6 @@
 //! Predict: what a new node receives.
 //!
-//! The tests use code from our demos in `demos/`, not your crate.
+//! The tests use the nodes in `tools/lib/test-nodes`, not your crate.
 //!
 //! The following steps run in order, and each finishes before the next begins:
 //!
@@ -13,7 +13,7 @@
 //! 7. Node 3 joins as a voter and catches up.
 //!
 //! Node 1 is still the leader, and has compacted its log once. Predict the snapshot that node 3
-//! receives, and the log that it ends up with. The tests run the same steps on the demo's nodes
+//! receives, and the log that it ends up with. The tests run the same steps on our nodes
 //! and check your prediction.
 
 /// What you expect.

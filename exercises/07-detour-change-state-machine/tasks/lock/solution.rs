@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use ch06_two_node_snapshot::StateMachine;
+use test_nodes::snapshots::StateMachine;
 
 /// How long a client holds the lock, in seconds.
 const DURATION: u64 = 10;

@@ -1,6 +1,6 @@
 //! Write: a lock that expires.
 //!
-//! The tests use code from our demos in `demos/`, not your crate.
+//! The tests use the nodes in `tools/lib/test-nodes`, not your crate.
 //!
 //! This is another state machine, in place of the sum. Clients ask for the lock to get exclusive
 //! access to a resource. A client that has crashed cannot release the lock, so the lock expires
@@ -27,7 +27,7 @@
 
 use std::fmt;
 
-use ch06_two_node_snapshot::StateMachine;
+use test_nodes::snapshots::StateMachine;
 
 /// How long a client holds the lock, in seconds.
 const DURATION: u64 = 10;

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
-use ch07_detour_change_state_machine::small::Result;
+use test_nodes::page::ch07::Result;
 
 /// The state that all nodes compute from the log.
 #[derive(Debug, Default)]

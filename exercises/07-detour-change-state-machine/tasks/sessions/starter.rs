@@ -11,7 +11,7 @@
 //! not with the number of commands.
 //!
 //! When it works, put this file in place of your `state.rs`, and replace
-//! `ch07_detour_change_state_machine::small` with `super`. In `by_hand.rs`, propose
+//! `test_nodes::page::ch07` with `super`. In `by_hand.rs`, propose
 //! `&super::state::encode(&[1, 1, 100])` before the twelve numbers, and again after them. In
 //! `cargo run`, node 2 gets the first in a snapshot, and both sums must be 178. Keep your old file
 //! for the next chapters.
@@ -19,7 +19,7 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
-use ch07_detour_change_state_machine::small::Result;
+use test_nodes::page::ch07::Result;
 
 /// The state that all nodes compute from the log.
 #[derive(Debug, Default)]

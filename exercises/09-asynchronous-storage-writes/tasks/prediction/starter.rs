@@ -1,6 +1,6 @@
 //! Predict: five nodes, five disks.
 //!
-//! The tests use code from our demos in `demos/`, not your crate.
+//! The tests use the nodes in `tools/lib/test-nodes`, not your crate.
 //!
 //! Node 1 is the leader of five nodes. Their disks have different write latencies:
 //!
@@ -9,7 +9,7 @@
 //! | milliseconds | 50 | 10 | 20 | 30 | 40 |
 //!
 //! Nothing else takes any time. At time 0, a client proposes one command to node 1. Predict when
-//! things happen, in milliseconds. The tests run the demo's nodes with a virtual clock and
+//! things happen, in milliseconds. The tests run our nodes with a virtual clock and
 //! compare.
 
 /// What you expect, in milliseconds after the proposal.

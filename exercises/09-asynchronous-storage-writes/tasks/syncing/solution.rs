@@ -1,9 +1,9 @@
 //! Extend: wait for the disk only when necessary.
 
-use ch09_asynchronous_storage_writes::small::Result;
-use ch09_asynchronous_storage_writes::small::node::persist;
 use crossbeam_channel::{Receiver, Sender};
 use raft_kernel::{AppendWork, MemoryStorage};
+use test_nodes::page::ch09::Result;
+use test_nodes::page::ch09::node::persist;
 
 /// Persists writes in order, and hands each back when it is safe. Ends when the queue is closed.
 pub fn disk(

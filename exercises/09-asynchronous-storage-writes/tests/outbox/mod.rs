@@ -1,7 +1,7 @@
 //! Collects the messages of a node, so that a test can deliver them.
 
-use ch05_two_node_cluster::{Post, Undelivered};
 use raft_kernel::Message;
+use test_nodes::cluster::{Post, Undelivered};
 
 #[derive(Default)]
 pub(crate) struct Outbox(pub(crate) Vec<Message>);

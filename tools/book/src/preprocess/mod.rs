@@ -2,7 +2,7 @@
 //! the page.
 //!
 //! This module finds the directives. Each kind has its own module: [`listing`] for listings,
-//! [`figure`] for drawings, [`storage_case`] for the pictures of chapter 03, [`curves`] and
+//! [`figure`] for drawings, [`storage_case`] for the pictures of a storage, [`curves`] and
 //! [`table`] for measurements, [`sequence`] for traces, [`playground`] for live clusters, [`lab`]
 //! for labs, and [`teaching`] for the tables for teachers. [`step`] is for the blocks that the
 //! reader acts on, [`runner`] runs a story, and [`program`] shows the reader's whole crate.

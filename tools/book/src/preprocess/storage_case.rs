@@ -1,14 +1,14 @@
-//! `{{#storage-case NAME}}` draws one of the cases of chapter 03.
+//! `{{#storage-case NAME}}` draws one operation on a storage.
 //!
-//! The chapter's crate runs the case and arranges it in rows and columns. This module draws them as
+//! `storage-cases` runs the case and arranges it in rows and columns. This module draws them as
 //! SVG. The picture is about as wide as a phone's screen, so its text stays readable on a phone.
 
 mod drawing;
 
 use std::ops::RangeInclusive;
 
-use ch03_detour_memory_storage::{Case, Cell, CellKind, Mark, Place, Row, RowKind};
-use ch03_detour_memory_storage::{case, in_words, names};
+use storage_cases::{Case, Cell, CellKind, Mark, Place, Row, RowKind};
+use storage_cases::{case, in_words, names};
 
 use self::drawing::{Area, Drawing, Look, width_of};
 use crate::finding::Problem;
@@ -192,7 +192,7 @@ fn wrap(text: &str, width: f64, size: f64) -> Vec<String> {
 
 #[cfg(test)]
 mod tests {
-    use ch03_detour_memory_storage::cases;
+    use storage_cases::cases;
 
     use super::*;
 

@@ -13,12 +13,12 @@ use crate::workspace::BOOK_TOML;
 const FOLDERS: &[&str] = &[
     "book",
     "chapters",
-    "demos",
     "exercises",
     "labs",
-    "raft-kernel/src",
+    "raft-kernel",
     "raft-kv",
     "raft-node/src",
+    "tools/lib/test-nodes",
 ];
 
 /// Editors write a file in several steps, so wait until nothing has changed for this long.

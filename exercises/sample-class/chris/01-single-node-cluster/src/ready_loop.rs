@@ -1,7 +1,7 @@
 //! Chris handed in the chapter's folder.
 
-use ch01_single_node_cluster::Result;
 use raft_kernel::{MemoryStorage, RawNode, Role};
+use test_nodes::Result;
 
 /// Persist, apply, advance.
 pub fn turn(raft: &mut RawNode<MemoryStorage>, storage: &MemoryStorage) -> Result<()> {

@@ -1,7 +1,7 @@
 //! My loop. (Anna handed in her whole `exercises` folder.)
 
-use ch01_single_node_cluster::Result;
 use raft_kernel::{MemoryStorage, RawNode, Role};
+use test_nodes::Result;
 
 /// Does the work of one Ready.
 pub fn turn(raft: &mut RawNode<MemoryStorage>, storage: &MemoryStorage) -> Result<()> {

@@ -1,3 +1,0 @@
-//! The demo's options and exit codes.
-
-harness::the_program_follows_the_common_rules!(env!("CARGO_BIN_EXE_ch04-detour-node-refactor"));
