@@ -1,7 +1,7 @@
 //! A node that needs discarded entries gets a snapshot instead.
 //! Watch one story with `cargo test -q --test story NAME -- --nocapture`.
 
-#[allow(dead_code, unreachable_pub)]
+#[allow(dead_code, unreachable_pub, clippy::unnecessary_wraps)]
 #[path = "../src/main.rs"]
 mod program;
 
