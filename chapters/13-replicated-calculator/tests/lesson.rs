@@ -190,3 +190,21 @@ fn a_restarted_node_reaches_the_same_value() {
         )
     });
 }
+
+#[test]
+fn a_node_that_restarts_without_a_majority_answers_503() {
+    claim("13a A node", || {
+        let data = Data::new()?;
+        let first = Node::start(&data, 1, None)?;
+        let second = Node::start(&data, 2, Some(&first))?;
+        drop((first, second));
+
+        // Without a leader, the node does not print its addresses.
+        let clients = free_address();
+        let mut command = data.node(env!("CARGO_BIN_EXE_ch13-small"), 2, None);
+        command.args(["--http", &clients, "--listen", &free_address()]);
+        let _alone = Console::start(command);
+        let (status, _) = eventually(|| http(&clients, "GET /", "", ""));
+        same("After a restart, the status of `GET /`", status, 503)
+    });
+}

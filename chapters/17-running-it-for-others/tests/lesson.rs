@@ -1,4 +1,4 @@
-//! A few claims of chapter 17 about `raft-kv`. `--test claims` runs all tests of the product.
+//! A few claims of chapter 17 about `raft-kv`. `cargo test -p raft-kv` runs its own tests.
 
 // A call such as `service::…` leads to one of these files, which has its scenario.
 #[path = "../../11-persistence-shutdown/tests/checks/data.rs"]
@@ -15,9 +15,7 @@ use serde_json::Value;
 use service::{Data, http, same};
 
 fn raft_kv(data: &Data, arguments: &str) -> Command {
-    // `cargo test-all` runs this through `tools/test/chapter-17`, which renames the program.
-    let program = option_env!("CARGO_BIN_EXE_raft-kv").or(option_env!("CARGO_BIN_EXE_ch17"));
-    let mut command = Command::new(program.expect("both packages have the program"));
+    let mut command = Command::new(env!("CARGO_BIN_EXE_ch17"));
     command
         .current_dir(&data.0)
         .args(arguments.split_whitespace());

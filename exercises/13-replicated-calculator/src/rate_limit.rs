@@ -1,6 +1,6 @@
 //! Extend: limit the rate of changes.
 //!
-//! The tests use code from our demos in `demos/`, not your crate.
+//! The tests use our calculator in `tools/lib/test-services`, not your crate.
 //!
 //! The calculator should accept at most [`LIMIT`] changes in any [`WINDOW`] seconds. `apply` must
 //! not read a clock, so the node that receives a request puts its own time into the command.
@@ -15,9 +15,9 @@
 
 use std::collections::VecDeque;
 
-use ch13_replicated_calculator::calculator::{Calculator, Command, Overflow};
 use raft_node::StateMachine;
 use serde::{Deserialize, Serialize};
+use test_services::calculator::{Calculator, Command, Overflow};
 
 /// The maximum number of changes in a window.
 pub const LIMIT: usize = 10;

@@ -1,11 +1,11 @@
 //! Extend: add leases to the small store.
 //!
-//! The tests use code from our demos in `demos/`, not your crate.
+//! The tests use our small store in `tools/lib/test-services`, not your crate.
 //! Their store has tuples where the chapter's has named fields: a write is
 //! `Operation::Put(key, value)`, and a comparison is `(key, mod_revision)` instead of a `Compare`.
 //! It has no compaction, so `range` returns an `Option` instead of a `Result`.
 //!
-//! `LeasedStore` wraps the demo's small store, and is a state machine itself, so a `Node` can
+//! `LeasedStore` wraps our small store, and is a state machine itself, so a `Node` can
 //! replicate it. These are the rules:
 //!
 //! - `Put` writes a key and attaches it to a lease. It is refused if the lease does not exist.
@@ -17,9 +17,9 @@
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
-use ch14_key_value_store::small::{Keys, Operation, Outcome, Revision, Store, Txn};
 use raft_node::StateMachine;
 use serde::{Deserialize, Serialize};
+use test_services::store::{Keys, Operation, Outcome, Revision, Store, Txn};
 
 /// A command of the store with leases.
 #[derive(Serialize, Deserialize)]

@@ -1,6 +1,6 @@
 //! Extend: limit the size of a watch's responses.
 //!
-//! The tests use code from our demos in `demos/`, not your crate.
+//! The tests use our small store in `tools/lib/test-services`, not your crate.
 //! Their store never compacts, so `store.changes(&keys, first)` returns a plain `Vec<KeyValue>`.
 //! The chapter's returns a `Result`, so in your own server, you must also pass on its `Refusal`.
 //!
@@ -16,7 +16,7 @@
 //! To use your function in the small server, call it in the closure of `read_stale`, on a copy of
 //! the watch, and keep the copy's `next`.
 
-use ch14_key_value_store::small::{KeyValue, Keys, Revision, Store};
+use test_services::store::{KeyValue, Keys, Revision, Store};
 
 /// A watch of the small server.
 #[derive(Clone)]

@@ -28,15 +28,25 @@ const VERSION_4: &[u8] = include_bytes!("fixtures/796430c9.tar.gz");
 /// Wrote its files at cluster version 5: `member`, `address-source.txt`, and the users' private key.
 const VERSION_5: &[u8] = include_bytes!("fixtures/50137591.tar.gz");
 
+/// The directories of two programs that ran this server without TLS, at cluster version 5. The
+/// member in `gossip` was started with `--discover`. Each saved the key `color`, and was killed
+/// with the key `logged` only in its log.
+const WITHOUT_TLS: &[u8] = include_bytes!("fixtures/without-tls.tar.gz");
+
 /// The revision at which the recording ended.
 const REVISION: i64 = 16;
 
-/// Unpacks the archive, and returns the hash that the release reported.
-fn unpack(archive: &[u8]) -> Option<(Sandbox, u32)> {
+fn extract(archive: &[u8]) -> Option<Sandbox> {
     let mut tar = Command::new(harness::needs::program("tar")?);
     let sandbox = Sandbox::new();
     fs::write(sandbox.path("archive"), archive).unwrap();
     output(tar.args(["-xzof", "archive"]).current_dir(sandbox.path(""))).unwrap();
+    Some(sandbox)
+}
+
+/// Unpacks the archive, and returns the hash that the release reported.
+fn unpack(archive: &[u8]) -> Option<(Sandbox, u32)> {
+    let sandbox = extract(archive)?;
     let hash = fs::read_to_string(sandbox.path("hash")).unwrap();
     Some((sandbox, hash.trim().parse().unwrap()))
 }
@@ -275,6 +285,26 @@ async fn a_directory_of_cluster_version_5_is_salvaged() {
 #[tokio::test]
 async fn a_directory_of_cluster_version_5_keeps_its_peer_urls_and_its_token() {
     keeps_its_peer_urls_and_its_token(VERSION_5).await;
+}
+
+#[tokio::test]
+async fn the_directories_of_the_programs_without_tls_open() {
+    let Some(sandbox) = extract(WITHOUT_TLS) else {
+        return;
+    };
+    for data in ["plain", "gossip"] {
+        let mut member = sandbox.plain("fixture", &format!("--data-dir {data}"));
+        if data == "gossip" {
+            member.add_options(&format!("--zone a --discover {}", member.peer));
+        }
+        member.start().await;
+        for (revision, values) in [(2, &["red"][..]), (0, &["blue", "value"])] {
+            let stored = member.all_at(revision).await.unwrap().kvs;
+            let stored: Vec<_> = stored.into_iter().map(|kv| kv.value).collect();
+            assert_eq!(stored, values, "{data}");
+        }
+        assert_eq!(member.put("new", "").await, 5);
+    }
 }
 
 async fn keeps_its_peer_urls_and_its_token(archive: &[u8]) {

@@ -1,4 +1,4 @@
-//! Sitting 14b: compaction, which a crate from the book's first release lacks.
+//! Sitting 14b: compaction.
 
 use bytes::Bytes;
 use lesson::{claim, ensure};

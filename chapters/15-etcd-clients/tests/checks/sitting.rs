@@ -1,4 +1,4 @@
-//! What a crate from the book's first release lacks: most of 15a, compacted watches, and the lock.
+//! Sitting 15b: compacted watches and the lock. It includes most of the checks of 15a.
 
 #[path = "serving.rs"]
 pub(crate) mod serving;

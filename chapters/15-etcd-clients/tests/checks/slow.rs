@@ -1,21 +1,24 @@
 //! Tests the small server as a cluster of processes. The client is generated from the complete API,
 //! so these tests also check the field numbers in the small server's `etcd.proto`.
 
+#[path = "../../../11-persistence-shutdown/tests/checks/data.rs"]
+mod data;
+#[path = "../../../13-replicated-calculator/tests/checks/recorded.rs"]
+mod recorded;
+
 use std::path::Path;
 use std::process::Command;
 
-use ch14_key_value_store::small::{Keys, Operation, Store, Txn};
-use ch15_etcd_clients::proto::etcdserverpb::kv_client::KvClient;
-use ch15_etcd_clients::proto::etcdserverpb::watch_client::WatchClient;
-use ch15_etcd_clients::proto::etcdserverpb::watch_request::RequestUnion;
-use ch15_etcd_clients::proto::etcdserverpb::{
+use harness::{Console, TIMEOUT};
+use raft_kv_server::proto::etcdserverpb::kv_client::KvClient;
+use raft_kv_server::proto::etcdserverpb::watch_client::WatchClient;
+use raft_kv_server::proto::etcdserverpb::watch_request::RequestUnion;
+use raft_kv_server::proto::etcdserverpb::{
     PutRequest, RangeRequest, RangeResponse, WatchCancelRequest, WatchCreateRequest, WatchRequest,
     WatchResponse,
 };
-use ch15_etcd_clients::proto::mvccpb::Event;
-use ch15_etcd_clients::proto::mvccpb::event::EventType::{Delete, Put};
-use harness::{Console, TIMEOUT};
-use raft_node::Node;
+use raft_kv_server::proto::mvccpb::Event;
+use raft_kv_server::proto::mvccpb::event::EventType::{Delete, Put};
 use tokio::sync::mpsc;
 use tokio::time::timeout;
 use tokio_stream::wrappers::UnboundedReceiverStream;
@@ -208,19 +211,12 @@ async fn a_watch_with_a_negative_revision_or_an_empty_range_is_refused() {
 
 #[tokio::test]
 async fn a_directory_of_version_1_opens_with_its_whole_history() {
-    for snapshot_every in [2, 1000] {
-        let root = tempfile::tempdir().unwrap();
-        let node = Node::<Store>::open(root.path()).snapshots(snapshot_every, u64::MAX, 0);
-        let node = node.start().await.unwrap();
-        let write = || Operation::Put("a".into(), "1".into());
-        for operation in [write(), Operation::Delete(Keys::one(b"a")), write()] {
-            let mut txn = Txn::default();
-            txn.success.push(operation);
-            node.propose(txn).await.unwrap();
-        }
-        node.stop().await;
-
-        let server = Server::start(root.path(), None);
+    let archive = "../14-key-value-store/tests/checks/version-1.tar.gz";
+    let Some(data) = recorded::unpack(archive) else {
+        return;
+    };
+    for directory in ["log", "snapshot"] {
+        let server = Server::start(&data.0.join(directory), None);
         assert_eq!(server.put(put("a", "2")).await.unwrap(), 5);
         let mut watches = server.watches().await;
         watches.create("a", 1).await;

@@ -160,12 +160,6 @@ fn the_halves_of_a_long_partition_never_meet_again() {
     claim("16b A partition", || {
         PROGRAM.prints(&["partition"], &["100", "...xxx", "xxx..."])
     });
-    // A crate from an earlier release has neither this command nor the cure, and must pass.
-    let help = PROGRAM.output(&["--help"]);
-    if help.is_ok_and(|it| !it.contains("unplug")) {
-        let reason = "the program's --help does not list `unplug`";
-        return lesson::skip("the check of \"One loose cable\" in 16b", reason);
-    }
     claim("16b One loose cable", || {
         for seed in 0..20 {
             let mut network = Network::new(6, seed);

@@ -13,9 +13,9 @@
 
 use std::collections::VecDeque;
 
-use ch13_replicated_calculator::calculator::{Calculator, Command, Overflow};
 use raft_node::StateMachine;
 use serde::{Deserialize, Serialize};
+use test_services::calculator::{Calculator, Command, Overflow};
 
 /// The maximum number of changes in a window.
 pub const LIMIT: usize = 10;

@@ -1,6 +1,6 @@
 //! Predict: what a retry does.
 //!
-//! The tests use code from our demos in `demos/`, not your crate.
+//! The tests use our calculator in `tools/lib/test-services`, not your crate.
 //!
 //! Three nodes replicate a calculator whose value is 10. A client asks node 1, the leader, to
 //! change it, and gets no answer, because node 1 is killed. The others elect a new leader. The

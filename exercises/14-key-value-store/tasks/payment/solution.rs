@@ -1,6 +1,6 @@
 //! Write: a payment between two keys of your store.
 
-use ch14_key_value_store::small::{KeyValue, Keys, Operation, Outcome, Txn};
+use test_services::store::{KeyValue, Keys, Operation, Outcome, Txn};
 
 /// Moves a positive amount between two different accounts. Returns `false` if there is not enough
 /// money.

@@ -1,6 +1,6 @@
 //! Write: a payment between two keys of your store.
 //!
-//! The tests use code from our demos in `demos/`, not your crate.
+//! The tests use our small store in `tools/lib/test-services`, not your crate.
 //! Their store has tuples where the chapter's has named fields: a write is
 //! `Operation::Put(key, value)`, and a comparison is `(key, mod_revision)` instead of a `Compare`.
 //! It has no compaction.
@@ -11,7 +11,7 @@
 //! always stay the same. If there is enough money, the payment must succeed, however often the
 //! accounts change.
 
-use ch14_key_value_store::small::{KeyValue, Keys, Operation, Outcome, Txn};
+use test_services::store::{KeyValue, Keys, Operation, Outcome, Txn};
 
 /// Moves a positive amount between two different accounts. Returns `false` if there is not enough
 /// money.

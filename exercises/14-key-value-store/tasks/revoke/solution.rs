@@ -1,6 +1,6 @@
 //! Extend: add leases to the small store.
 //!
-//! `LeasedStore` wraps the demo's small store, and is a state machine itself, so a `Node` can
+//! `LeasedStore` wraps our small store, and is a state machine itself, so a `Node` can
 //! replicate it. These are the rules:
 //!
 //! - `Put` writes a key and attaches it to a lease. It is refused if the lease does not exist.
@@ -12,9 +12,9 @@
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
-use ch14_key_value_store::small::{Keys, Operation, Outcome, Revision, Store, Txn};
 use raft_node::StateMachine;
 use serde::{Deserialize, Serialize};
+use test_services::store::{Keys, Operation, Outcome, Revision, Store, Txn};
 
 /// A command of the store with leases.
 #[derive(Serialize, Deserialize)]

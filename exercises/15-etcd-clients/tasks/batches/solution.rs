@@ -12,7 +12,7 @@
 //! To use your function in the small server, call it in the closure of `read_stale`, on a copy of
 //! the watch, and keep the copy's `next`.
 
-use ch14_key_value_store::small::{KeyValue, Keys, Revision, Store};
+use test_services::store::{KeyValue, Keys, Revision, Store};
 
 /// A watch of the small server.
 #[derive(Clone)]

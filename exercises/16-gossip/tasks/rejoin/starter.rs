@@ -14,8 +14,8 @@
 //! 3. `step`: when a rumour says that this node's current identity is gone, start a new detector
 //!    with the next identity. It believes that the newest identity of each other member is alive.
 
-use ch16_small::detector::{Detector, PERIOD};
-use ch16_small::rumour::{Body, Check, Message, NodeId, Rumour, State};
+use page_detector::detector::{Detector, PERIOD};
+use page_detector::rumour::{Body, Check, Message, NodeId, Rumour, State};
 
 /// The difference between two consecutive identities of a member. Members have lower ids.
 pub const GENERATION: u64 = 100;

@@ -86,9 +86,6 @@ pub(crate) fn test(
             }
             if tried.iter().all(|it| it.1 == Outcome::Holds) {
                 say!("Your program passes the tests of chapter {chapter}.");
-                if let Some(sitting) = runner.stricter_sitting() {
-                    say!("Its last sitting has further tests: cargo exercise test {sitting}");
-                }
                 if let Some(stories) = chapter.with_stories().filter(|it| *it != chapter) {
                     say!("To run your stories too: cargo exercise test {stories}");
                 }

@@ -26,10 +26,7 @@ use crate::{bench, text};
 const LESSON: &str = "tests/lesson.rs";
 /// The folder with the modules of a chapter's checks, which later chapters include too.
 const CHECKS: &str = "checks";
-/// Declares the checks that run only if a sitting is named, such as `15b`. Crates that were typed
-/// from an earlier release lack what they test, and must still pass as chapter `15`.
-const SITTING_CHECKS: &str = "mod sitting;";
-/// Declares the checks that run only under a name such as `06-stories`, for the same reason.
+/// Declares the checks that run only under a name such as `06-stories`.
 const VERB_CHECKS: &str = "mod verbs;";
 /// The folder with the adapted sources.
 pub(super) const ADAPTED: &str = "adapted-src";
@@ -227,9 +224,6 @@ impl<'a> Runner<'a> {
             files.insert(Path::new(ADAPTED).join(inside), code.into());
         }
         let mut adapted = lesson.replace("\"../src/", &format!("\"../{ADAPTED}/"));
-        if self.chapter.last_sitting().is_some() {
-            adapted = adapted.replace(SITTING_CHECKS, &format!("#[cfg(any())] {SITTING_CHECKS}"));
-        }
         if self.chapter.required_stories().is_empty() {
             adapted = adapted.replace(VERB_CHECKS, &format!("#[cfg(any())] {VERB_CHECKS}"));
         }
@@ -261,13 +255,6 @@ impl<'a> Runner<'a> {
         let mut cargo = compile::cargo(place, Reader::Later);
         cargo.args(self.is_simulated().then_some(simulation::OPTIMISE));
         compile::run(cargo.args(targets), self.patience)?.judged()
-    }
-
-    /// The sitting that has the same crate as this chapter, but more checks.
-    pub(super) fn stricter_sitting(&self) -> Option<Chapter> {
-        let lesson = text::read(&self.book.folder.join(LESSON)).ok()?;
-        let last = self.chapter.last_sitting();
-        last.filter(|_| lesson.contains(SITTING_CHECKS))
     }
 
     fn is_simulated(&self) -> bool {

@@ -175,7 +175,7 @@ fn the_stories_of_a_chapter_are_checked_only_under_their_own_name() {
 }
 
 #[test]
-fn the_checks_of_a_last_sitting_run_only_if_it_is_named() {
+fn a_chapter_has_all_the_checks_of_its_last_sitting() {
     let tiny = with_chapter("15");
     let lesson = format!("{LESSON}#[path = \"checks/sitting.rs\"]\nmod sitting;");
     tiny.write("chapters/15-tiny/tests/lesson.rs", &lesson);
@@ -184,9 +184,10 @@ fn the_checks_of_a_last_sitting_run_only_if_it_is_named() {
     let main = format!("{PROGRAM}fn lock() {{}}");
     tiny.write("chapters/15-tiny/src/main.rs", &main);
     tiny.write("mine/store/src/main.rs", PROGRAM);
-    expect(&tiny, "test 15", 0, &["cargo exercise test 15c"]);
+    expect(&tiny, "test 15", 1, &["the tests cannot use it"]);
     expect(&tiny, "test 15c", 1, &["the tests cannot use it"]);
     tiny.write("mine/store/src/main.rs", &main);
+    expect(&tiny, "test 15", 0, &["holds it locks"]);
     expect(&tiny, "test 15c", 0, &["holds it locks"]);
 }
 
