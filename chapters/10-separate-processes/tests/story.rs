@@ -1,10 +1,14 @@
 //! Nodes talk over TCP, and a client gets its answer only when its entry is applied.
 //! Watch one story with `cargo test -q --test story NAME -- --nocapture`.
 
+#[allow(dead_code, unreachable_pub)]
+#[path = "../src/main.rs"]
+mod program;
+
 use std::time::Duration;
 
-use ch10_separate_processes::small::protocol::{Frame, Member, Request, Response};
-use ch10_separate_processes::small::{Result, node::Node, wire};
+use program::protocol::{Frame, Member, Request, Response};
+use program::{Result, node::Node, wire};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::{sync::oneshot, time::timeout};
 

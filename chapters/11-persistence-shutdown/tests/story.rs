@@ -1,11 +1,15 @@
 //! A node comes back from its file, unless the file is damaged or in use.
 //! Watch one story with `cargo test -q --test story NAME -- --nocapture`.
 
+#[allow(dead_code, unreachable_pub)]
+#[path = "../src/main.rs"]
+mod program;
+
 use std::fs;
 use std::path::Path;
 
-use ch11_persistence_shutdown::small::protocol::{Member, Request};
-use ch11_persistence_shutdown::small::{Result, disk::Disk, node::Node};
+use program::protocol::{Member, Request};
+use program::{Result, disk::Disk, node::Node};
 use tempfile::tempdir;
 use tokio::sync::oneshot;
 

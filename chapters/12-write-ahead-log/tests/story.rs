@@ -1,12 +1,16 @@
 //! A write appends a record. A bad record is a torn write only if no good one follows it.
 //! Watch one story with `cargo test -q --test story NAME -- --nocapture`.
 
+#[allow(dead_code, unreachable_pub)]
+#[path = "../src/main.rs"]
+mod program;
+
 use std::fs;
 use std::path::Path;
 
-use ch12_write_ahead_log::small::log::{End, scan};
-use ch12_write_ahead_log::small::protocol::{Member, Request};
-use ch12_write_ahead_log::small::{Result, disk::Disk, node::Node};
+use program::log::{End, scan};
+use program::protocol::{Member, Request};
+use program::{Result, disk::Disk, node::Node};
 use raft_kernel::Storage;
 use tempfile::tempdir;
 use tokio::sync::oneshot;

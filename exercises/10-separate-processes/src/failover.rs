@@ -10,8 +10,8 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use ch10_separate_processes::small::client::Outcome;
-use ch10_separate_processes::small::protocol::Request;
+use page_programs::ch10::client::Outcome;
+use page_programs::ch10::protocol::Request;
 
 /// Sends a request to the cluster that `nodes` belong to, and returns its outcome.
 ///

@@ -1,6 +1,6 @@
 //! Predict: what four clients learn.
 //!
-//! The tests use code from our demos in `demos/`, not your crate.
+//! The tests use our copy of the chapter's program, not your crate.
 //!
 //! Four clients propose the numbers 1 to 4 to node 3, which is the leader in term 2. Soon
 //! afterwards, another node is elected. Here is what happens to each number:
@@ -11,7 +11,7 @@
 //! 4. The client sends its request, and the connection breaks before there is a response.
 //!
 //! Predict what each client learns from this one attempt, with the page's `answer`, `install` and
-//! `exchange`. The demo follows the same rules.
+//! `exchange`.
 
 /// What a client is told.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

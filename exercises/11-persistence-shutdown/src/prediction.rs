@@ -1,6 +1,6 @@
 //! Predict: what the next start finds.
 //!
-//! The tests use code from our demos in `demos/`, not your crate.
+//! The tests use our copy of the chapter's program, not your crate.
 //!
 //! A node has voted for node 1 in term 7, and its file says so. Now it votes for node 2 in term 8,
 //! and something goes wrong. There are five cases:

@@ -15,6 +15,7 @@ mod forks;
 mod founding;
 mod hostile;
 mod identity;
+mod inspection;
 mod kills;
 mod layers;
 mod leaving;

@@ -1,13 +1,17 @@
 //! The page's program as real processes, in scenarios that are too slow for its `lesson.rs`.
 
+#[allow(dead_code, unreachable_pub)]
+#[path = "../../src/main.rs"]
+mod program;
+
 use std::io::{Read, Write};
 use std::net::TcpStream;
 use std::time::Duration;
 
-use ch10_separate_processes::small::client::{self, Outcome};
-use ch10_separate_processes::small::protocol::{Member, Request};
 use harness::free_address;
 use lesson::processes::{Node, Program};
+use program::client::{self, Outcome};
+use program::protocol::{Member, Request};
 
 const SMALL: Program = Program(env!("CARGO_BIN_EXE_ch10-small"));
 

@@ -10,9 +10,9 @@ use raft_kernel::{Config, Message, MessageBody, RawNode};
 use tempfile::TempDir;
 
 use crate::SMALL;
-use crate::small::client::{self, Outcome};
-use crate::small::disk::Disk;
-use crate::small::protocol::{Member, Request};
+use crate::program::client::{self, Outcome};
+use crate::program::disk::Disk;
+use crate::program::protocol::{Member, Request};
 use harness::free_address;
 use lesson::processes::{Node, Program};
 

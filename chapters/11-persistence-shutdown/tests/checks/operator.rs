@@ -1,10 +1,11 @@
 //! What the program of chapter 11 does about an operator's mistakes, and what it says about them.
 
-use ch11_persistence_shutdown::small::disk::Disk;
-use ch11_persistence_shutdown::small::protocol::Member;
 use harness::free_address;
 use lesson::processes::{Node, Program, until};
 use tempfile::TempDir;
+
+use crate::program::disk::Disk;
+use crate::program::protocol::Member;
 
 const PROGRAM: Program = Program(env!("CARGO_BIN_EXE_ch11-small"));
 

@@ -3,4 +3,7 @@
 
 mod cluster;
 mod operator;
+#[allow(dead_code, unreachable_pub)]
+#[path = "../../src/main.rs"]
+mod program;
 mod released;

@@ -1,12 +1,14 @@
 //! The page's program as real processes, in scenarios that are too slow for its `lesson.rs`.
 
 mod durable;
+#[allow(dead_code, unreachable_pub)]
+#[path = "../../src/main.rs"]
+mod program;
 
 use std::io::{self, Write};
 use std::net::TcpListener;
 use std::{fs, thread};
 
-use ch11_persistence_shutdown::small;
 use durable::Data;
 use harness::free_address;
 use harness::poll::blocking::eventually;
@@ -32,8 +34,12 @@ fn a_damaged_file_is_reported_and_left_as_it_is() {
     for place in 0..good.len() {
         let mut changed = good.clone();
         changed[place] ^= 1;
-        assert_eq!(small::record::unseal(&changed), None, "byte {place}");
-        assert_eq!(small::record::unseal(&good[..place]), None, "{place} bytes");
+        assert_eq!(program::record::unseal(&changed), None, "byte {place}");
+        assert_eq!(
+            program::record::unseal(&good[..place]),
+            None,
+            "{place} bytes"
+        );
     }
     for bad in [
         vec![],
@@ -126,8 +132,8 @@ fn a_refused_node_is_told_how_to_try_again() {
 fn outdated_member() -> String {
     let listener = TcpListener::bind("127.0.0.1:0").expect("a free port");
     let address = listener.local_addr().expect("an address").to_string();
-    let refusal = small::protocol::Response::Refused("that still belongs to node 3".into());
-    let refusal = small::wire::encode(&refusal).expect("a small value");
+    let refusal = program::protocol::Response::Refused("that still belongs to node 3".into());
+    let refusal = program::wire::encode(&refusal).expect("a small value");
     let length = u32::try_from(refusal.len()).expect("a small value");
     let frame = [&length.to_le_bytes()[..], &refusal].concat();
     thread::spawn(move || {

@@ -2,16 +2,18 @@
 
 #[path = "../../../11-persistence-shutdown/tests/checks/durable.rs"]
 mod durable;
+#[allow(dead_code, unreachable_pub)]
+#[path = "../../src/main.rs"]
+mod program;
 
 use std::fs;
 
-use ch12_write_ahead_log::small;
 use durable::Data;
 use lesson::processes::Program;
+use program::disk::{Disk, Update};
+use program::log::{End, scan};
+use program::{contents, record, wire};
 use raft_kernel::{Entry, HardState, MemoryStorage, Payload, Storage};
-use small::disk::{Disk, Update};
-use small::log::{End, scan};
-use small::{contents, record, wire};
 
 const SMALL: Program = Program(env!("CARGO_BIN_EXE_ch12-small"));
 

@@ -8,8 +8,8 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use ch10_separate_processes::small::client::{Outcome, exchange};
-use ch10_separate_processes::small::protocol::{Request, Response};
+use page_programs::ch10::client::{Outcome, exchange};
+use page_programs::ch10::protocol::{Request, Response};
 use tokio::time::{Instant, sleep};
 
 /// Sends a request to the cluster that `nodes` belong to, and returns its outcome.

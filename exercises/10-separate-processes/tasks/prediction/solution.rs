@@ -9,7 +9,7 @@
 //! 4. The client sends its request, and the connection breaks before there is a response.
 //!
 //! Predict what each client learns from this one attempt, with the page's `answer`, `install` and
-//! `exchange`. The demo follows the same rules.
+//! `exchange`.
 
 /// What a client is told.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -50,7 +50,7 @@ pub fn predict() -> Prediction {
         // The operating system has recorded the rename and keeps running. Only a power failure
         // could undo it.
         kill_after_the_rename: Start::KnowsTerm8,
-        // A file that exists is never treated as missing.
+        // Zeros do not pass the checksum, and `restart` never creates a new node.
         zeros: Start::Refuses,
         // A checksum does not match, and guessing the old content is not safe.
         a_changed_byte: Start::Refuses,

@@ -9,10 +9,10 @@
 //! When it works, copy it into your `membership.rs`, call it from `Node::handle`, and repeat the
 //! experiment of the page "Leaving and coming back".
 
-use ch11_persistence_shutdown::small::Result;
-use ch11_persistence_shutdown::small::membership::{self, Decision};
-use ch11_persistence_shutdown::small::protocol::Response;
-use ch11_persistence_shutdown::small::state::State;
+use page_programs::ch11::Result;
+use page_programs::ch11::membership::{self, Decision};
+use page_programs::ch11::protocol::Response;
+use page_programs::ch11::state::State;
 use raft_kernel::{NodeId, Status};
 
 /// Decides on a request to remove the voter `id`. Neither proposes the removal nor transfers the

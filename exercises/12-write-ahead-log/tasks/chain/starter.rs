@@ -8,8 +8,8 @@
 //!
 //! When it works, use both functions in your `log.rs`. `Log` then has to keep the latest link.
 
-use ch12_write_ahead_log::small::Result;
-use ch12_write_ahead_log::small::log::End;
+use page_programs::ch12::Result;
+use page_programs::ch12::log::End;
 
 /// Returns the record for `payload`, and the link to pass in for the next record. The link for the
 /// first record of a log is 0.

@@ -10,8 +10,6 @@ extern crate lesson_tokio as tokio;
 mod program;
 
 // A call such as `replication::…` leads to one of these files, which has its scenario.
-#[path = "../../../tests/checks/any_member.rs"]
-mod any_member;
 #[path = "../../../tests/checks/clients.rs"]
 mod clients;
 #[path = "../../../tests/checks/in_memory.rs"]
@@ -30,13 +28,17 @@ mod transport;
 use in_memory::Home;
 use lesson::NodeId;
 use lesson::processes::Program;
-use network_node::{Tested, prerequisites};
+use network_node::{Tested, address, prerequisites};
 use program::protocol::Member;
 
 const PROGRAM: Program = Program(env!("CARGO_BIN_EXE_ch10c-small"));
 
 fn member(id: NodeId) -> Member {
-    any_member::new(id, 7)
+    Member {
+        id,
+        address: address(id),
+        incarnation: 7,
+    }
 }
 
 #[test]
@@ -44,10 +46,10 @@ fn a_join_can_be_repeated_but_no_id_or_address_is_shared() {
     prerequisites();
     clients::results();
     joining::admission();
-    let restarted = any_member::new(2, 8);
-    if restarted != member(2) {
-        joining::amnesia(restarted);
-    }
+    joining::amnesia(Member {
+        incarnation: 8,
+        ..member(2)
+    });
     joining::return_addresses();
     joining::unanswered_joins(&["join", &harness::free_address()]);
 }

@@ -1,0 +1,120 @@
+//! The command line.
+
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+
+use clap::error::ErrorKind;
+use clap::{CommandFactory, Parser, value_parser};
+use raft_node::{NodeId, address};
+
+/// One node of a cluster that keeps a sum.
+///
+/// The first node creates the cluster, and the others join it, each with its own directory:
+///
+///   demo --data-dir data/one --bootstrap --listen 127.0.0.1:8866
+///   demo --data-dir data/two --join 1=127.0.0.1:8866
+///
+/// At the prompt, `s` shows the status, `p N` proposes to add N, `q` leaves the cluster, and `help`
+/// lists all commands. Ctrl-C ends the node without leaving. To restart it, pass only --data-dir.
+#[derive(Debug, Parser)]
+#[command(name = "demo", verbatim_doc_comment, arg_required_else_help = true)]
+pub(crate) struct Flags {
+    /// The directory for the node's files; created if it does not exist
+    #[arg(long, value_name = "DIR")]
+    pub(crate) data_dir: PathBuf,
+
+    /// Create a new cluster, with this node as its only member
+    #[arg(long, conflicts_with = "join")]
+    pub(crate) bootstrap: bool,
+
+    /// Join a cluster through this member; can be given several times. A restarted node needs it
+    /// only if all other members have moved
+    #[arg(long, value_name = "ID=HOST:PORT", value_parser = member)]
+    join: Vec<(NodeId, String)>,
+
+    /// The address to listen on; by default the address used last time, or a free port on 127.0.0.1
+    #[arg(long, value_name = "HOST:PORT", value_parser = address::parse)]
+    pub(crate) listen: Option<String>,
+
+    /// The address at which the other nodes reach this one, if it is not the one it listens on.
+    /// Remembered until the node is started with --listen
+    #[arg(long, value_name = "HOST:PORT", value_parser = destination)]
+    pub(crate) advertise: Option<String>,
+
+    /// The id of a new node, higher than that of every earlier member; by default, the cluster
+    /// assigns one
+    #[arg(long, value_name = "N", value_parser = value_parser!(u64).range(1..=u64::from(u32::MAX)))]
+    pub(crate) id: Option<NodeId>,
+
+    /// Replace this member, which is lost for good: it is removed when this node becomes a voter.
+    /// Not stored: pass it again if this node exits before it has joined
+    #[arg(long, value_name = "ID", requires = "join", value_parser = value_parser!(u64).range(1..))]
+    pub(crate) replace: Option<NodeId>,
+
+    /// The length of a tick: a leader sends a heartbeat each tick, and an election begins after ten
+    /// to twenty ticks without one. Use the same value on all nodes, and pass it on every start
+    #[arg(long, value_name = "MS", default_value_t = 100,
+          value_parser = value_parser!(u64).range(1..=10_000))]
+    pub(crate) tick_ms: u64,
+
+    /// Stop at the end of piped input. By default, the node keeps running
+    #[arg(long)]
+    pub(crate) stop_at_end: bool,
+}
+
+impl Flags {
+    /// The members given to `--join`.
+    pub(crate) fn members(&self) -> BTreeMap<NodeId, String> {
+        self.join.iter().cloned().collect()
+    }
+
+    /// Checks the flags that depend on each other.
+    pub(crate) fn check(&self) -> Result<(), String> {
+        if let (Some(listen), None) = (&self.listen, &self.advertise)
+            && address::is_wildcard(listen)
+        {
+            return Err(format!(
+                "other nodes cannot connect to {listen}. Add --advertise HOST:PORT with this \
+                 machine's own name or address"
+            ));
+        }
+        let members = self.members();
+        for (id, address) in &self.join {
+            if Some(*id) == self.id {
+                return Err(format!(
+                    "--join {id}={address} names this node itself; name a member of the cluster"
+                ));
+            }
+            if members[id] != *address {
+                return Err(format!(
+                    "--join gives two addresses for node {id}; keep one"
+                ));
+            }
+        }
+        Ok(())
+    }
+}
+
+/// Reports a wrong command line as clap does, with exit code 2.
+pub(crate) fn exit_with_usage(why: &str) -> ! {
+    Flags::command()
+        .error(ErrorKind::ValueValidation, why)
+        .exit()
+}
+
+fn member(text: &str) -> Result<(NodeId, String), String> {
+    let form = "a member is ID=HOST:PORT, for example 1=127.0.0.1:8866";
+    let (id, address) = text.split_once('=').ok_or(form)?;
+    let id = id.parse().ok().filter(|id| *id > 0).ok_or(form)?;
+    Ok((id, destination(address)?))
+}
+
+/// Parses an address to which a node can connect.
+fn destination(text: &str) -> Result<String, String> {
+    let address = address::parse(text).map_err(|error| error.to_string())?;
+    if address::is_wildcard(&address) || address.ends_with(":0") {
+        let why = "no node can connect to it; give the machine's own address and the node's port";
+        return Err(why.to_owned());
+    }
+    Ok(address)
+}
