@@ -48,7 +48,8 @@ pub(crate) struct Flags {
 
     /// Replace this member, which is lost for good: it is removed when this node becomes a voter.
     /// Not stored: pass it again if this node exits before it has joined
-    #[arg(long, value_name = "ID", requires = "join", value_parser = value_parser!(u64).range(1..))]
+    #[arg(long, value_name = "ID", requires = "join", conflicts_with = "bootstrap",
+          value_parser = value_parser!(u64).range(1..))]
     pub(crate) replace: Option<NodeId>,
 
     /// The length of a tick: a leader sends a heartbeat each tick, and an election begins after ten

@@ -152,7 +152,7 @@ fn a_wrong_flag_says_what_to_do_and_creates_nothing() {
         ("--join 1=127.0.0.1:0", "the node's port"),
         ("--bootstrap --listen 8866", "an address is HOST:PORT"),
         ("--listen 0.0.0.0:0", "Add --advertise"),
-        ("--bootstrap --replace 2", "--join"),
+        ("--bootstrap --replace 2", "cannot be used with"),
     ] {
         let (code, _, errors) = run(command(&data, "one", flags), "");
         assert!(

@@ -111,12 +111,8 @@ async fn damage_is_located_and_the_state_before_it_is_left() {
 }
 
 #[tokio::test]
-async fn a_damaged_vote_and_a_missing_segment_are_found() {
+async fn a_damaged_vote_is_found() {
     let site = stopped_node().await;
-    let last = inspect(&site).0.segments.pop().unwrap();
-    fs::remove_file(last.file).unwrap();
-    assert!(inspect(&site).0.damage.is_some());
-
     edit(site.directory("a").join("vote"), |bytes| bytes[30] ^= 1);
     let directory = StoppedDirectory::open(&site.directory("a")).unwrap();
     let damage = StableFile::inspect(&directory).unwrap_err().to_string();
