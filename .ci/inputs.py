@@ -155,10 +155,6 @@ class Checkout:
         others += (
             [] if with_tests else [f"{folder}/{part}/" for part in ("tests", "examples", "benches")]
         )
-        # A chapter's targets also lie in demos/.
-        for target in package["targets"]:
-            if with_tests or target["kind"][0] not in ("test", "example", "bench"):
-                files = files | self._matches(self._folder_of(target["src_path"]))
         return {
             file
             for file in files

@@ -1,4 +1,4 @@
-//! Lets chapters 10 to 17 share their compiled dependencies. This crate has no code.
+//! Lets the tests of chapters 13 to 17 share their compiled dependencies. This crate has no code.
 //!
 //! Cargo enables only the features that the selected packages need. If two chapters need different
 //! features of a library, cargo compiles that library twice, and also every crate that depends on
