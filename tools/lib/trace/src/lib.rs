@@ -107,16 +107,6 @@ impl<W: Write> Writer<W> {
         self.write_line(format_args!("{text} (sent {sent})"))
     }
 
-    /// Writes the arrival of an application message, which was not created by the Raft engine.
-    pub fn arrives_beside(
-        &mut self,
-        sent: impl Display,
-        (from, to): (NodeId, NodeId),
-        what: impl Display,
-    ) -> io::Result<()> {
-        self.write_line(format_args!("n{from} → n{to} {what} (sent {sent})"))
-    }
-
     /// Records that a message arrives but is not handled, for example because the receiver is down.
     pub fn unheard(
         &mut self,
