@@ -39,7 +39,7 @@ pub enum Error {
     NoNodes,
     #[error(
         "{0} does not answer. Check that it is the peer address of a running node, that UDP is allowed, \
-             and that --gossip-key-file is the same"
+             and that --gossip-key-file is an exact copy of that node's"
     )]
     Silent(SocketAddr),
     #[error("{0} already belongs to a cluster")]
