@@ -7,7 +7,7 @@ use std::thread;
 use std::time::Duration;
 
 use raft_node::disk::RealDirectory;
-use raft_node::{Error, Node, NodeId, Status};
+use raft_node::{Error, Node, NodeId, StartErrorKind, Status};
 use tokio::sync::mpsc;
 use tokio::time::timeout;
 
@@ -33,10 +33,20 @@ help             this list
 `quit anyway` and `remove ID anyway` skip the check that the others keep a running majority.";
 
 /// Runs the node until it fails or is told to end.
-pub(crate) async fn serve(prepared: Prepared, flags: &Flags) -> Result<()> {
+pub(crate) async fn serve(mut prepared: Prepared, flags: &Flags) -> Result<()> {
     prepared.notes.iter().for_each(say);
-    let node = prepared.node.start().await?;
     let directory = RealDirectory::open(&flags.data_dir)?;
+    let node = match prepared.node.start().await {
+        Ok(node) => node,
+        Err(error) => {
+            if error.kind() == StartErrorKind::Refused {
+                // The next start must not ask for a refused id again.
+                prepared.options.id = None;
+                prepared.options.save(&directory)?;
+            }
+            return Err(error.into());
+        }
+    };
     prepared.options.save(&directory)?;
     say(format!("listening on {}", node.listening()));
 

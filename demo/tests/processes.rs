@@ -72,6 +72,11 @@ fn a_cluster_survives_a_kill_of_all_nodes_and_a_member_leaves_and_returns() {
     assert!(three.ended().0.success());
     until_status(&mut one, "sum 17,", &[1, 2]);
 
+    let (code, _, errors) = run(command(&data, "three", "--id 3"), "");
+    assert!(
+        code == Some(1) && errors.contains("omit the id"),
+        "{errors}"
+    );
     let mut three = start(&data, "three", "");
     add(&mut three, 1, 18);
     until_status(&mut three, "node 4:", &[1, 2, 4]);
