@@ -36,6 +36,12 @@ fn an_engine_is_found_anywhere_in_the_repository_and_copies_are_noted() {
 }
 
 #[test]
+fn an_engine_in_utf_16_without_a_byte_order_mark_is_told_the_cause() {
+    let teacher = Teacher::of(&[("anna/raft.py", "u\0t\0f\0"), ("zoe/run.sh", QUITS)]);
+    teacher.expect(teacher.command("class", &[]), 1, &["anna ?", "UTF-16"]);
+}
+
+#[test]
 fn a_candidate_that_was_passed_over_is_never_a_zero() {
     for files in [
         &[("anna/work.ipynb", "{}")][..],
@@ -50,7 +56,6 @@ fn a_candidate_that_was_passed_over_is_never_a_zero() {
         ],
         &[("anna_1_1001_run.sh", QUITS), ("anna_1_1002_run.sh", QUITS)],
         &[("anna/raft.pdf", "%PDF")],
-        &[("anna/raft.py", "u\0t\0f\0")],
         &[("anna/raft.py", STARTER), ("anna/answer.txt", PYTHON)],
         &[("anna/report.pdf", ""), ("whose.py", PYTHON)],
         &[("anna/ben/run.sh", QUITS), ("anna/chris/run.sh", QUITS)],
