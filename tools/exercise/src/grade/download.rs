@@ -46,11 +46,12 @@ pub(super) fn match_rows(
         let name = list.name(row);
         students.push(Student::new(&name, Some(list.sender(&name, id)), Some(row)));
     }
-    groups::of_worksheet(&teams, students)
+    groups::of_worksheet(list, &teams, students)
 }
 
 /// Returns the offset of the user name in a Blackboard `key`, if the key begins with `assignment`.
-/// Blackboard may drop punctuation and spaces, or write them in hexadecimal, as in `Homework201`.
+/// Punctuation and spaces may be written in hexadecimal, as in `Homework201`, or be missing, unless
+/// they separate two numbers.
 pub(super) fn end_of_assignment(key: &str, assignment: &str) -> Option<usize> {
     let escaped = assignment.chars().map(|it| match it {
         '.' | '-' | '_' | '0'..='9' | 'A'..='Z' | 'a'..='z' | '\u{80}'.. => it.to_string(),

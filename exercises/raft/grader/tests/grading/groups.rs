@@ -119,6 +119,17 @@ fn mail_from_one_member_counts_for_a_moodle_group_only_if_the_teacher_says_so() 
         &["3 got a mark"],
     );
     grade(&[blue, "Red"], [&list, ""], 0, &["3 got a mark"]);
+    // Students without a group share one draft, but not the work that one of them has mailed.
+    let drafts = list.replace("Reopened", "Draft (not submitted)");
+    let draft = "Red_0_assignsubmission_file";
+    for (mail, groups, code, says) in [
+        ("Anna Berg", "", 1, "not for all of \"Red\""),
+        ("Anna Berg", "Anna Berg", 0, "2 got a mark"),
+        ("Anna Berg", "Anna Berg,Ben Cole", 0, "3 got a mark"),
+        ("Red", "", 0, "3 got a mark"),
+    ] {
+        grade(&[blue, draft, mail], [&drafts, groups], code, &[says]);
+    }
     let no_uploads = list.replace("Submitted for grading", "No submission");
     let translated = no_uploads.replace("Identifier", "Tunniste");
     let marker = no_uploads.replace(",Group,", ",Marker,");

@@ -88,7 +88,7 @@ impl ClassList {
                         marked += 1;
                         continue;
                     }
-                    (&mut left, "may be locked, see \"Grade can be changed\"")
+                    (&mut left, "may be locked (see \"Grade can be changed\")")
                 }
                 _ if self.status(at) == Status::Draft => (&mut unchanged, "only a draft"),
                 Some((Source::Platform, Mark::Draft)) => (

@@ -32,6 +32,20 @@ impl Group {
     fn has_files(&self, students: &[Student<'_>]) -> bool {
         self.all().iter().any(|it| students[*it].is_present())
     }
+
+    /// Lets mailed work take the place of the group's draft. A draft does not show who works
+    /// together, because Moodle's students without a group share one too.
+    fn replace_draft(&mut self, list: &ClassList, students: &mut [Student<'_>]) {
+        let members = || self.members.iter().map(|it| &students[*it]);
+        let is_draft = members().any(|it| it.row.is_some_and(|row| list.is_unsubmitted(row)));
+        let has_mail = members().any(Student::has_handed_in);
+        let mut own = self.own.iter().copied();
+        let upload = own.find(|it| students[*it].platform.is_some());
+        if let Some(draft) = upload.filter(|_| is_draft && has_mail) {
+            self.own.remove(&draft);
+            students[draft] = Student::default();
+        }
+    }
 }
 
 /// What tells one group's name from another's, if a teacher has typed them.
@@ -75,8 +89,9 @@ fn claim(
 
 /// Moodle's groups. `teams` has each one's rows.
 pub(super) fn of_worksheet(
+    list: &ClassList,
     teams: &BTreeMap<&str, Vec<usize>>,
-    students: &[Student<'_>],
+    students: &mut [Student<'_>],
 ) -> Result<Vec<Group>, String> {
     let group = |(label, rows): (&&str, &Vec<usize>)| Group {
         label: (*label).to_owned(),
@@ -86,7 +101,11 @@ pub(super) fn of_worksheet(
         ..Group::default()
     };
     let mut groups: Vec<_> = teams.iter().map(group).collect();
-    claim(&mut groups, students, str::to_owned).map(|()| groups)
+    claim(&mut groups, students, str::to_owned)?;
+    for group in &mut groups {
+        group.replace_draft(list, students);
+    }
+    Ok(groups)
 }
 
 /// Numbers the groups of a teacher's file, which must agree with those of the `worksheet`.
@@ -98,7 +117,7 @@ pub(super) fn assign_file(
 ) -> Result<(), String> {
     let mut seen = BTreeSet::new();
     for (number, group) in (worksheet.len()..).zip(file::read(file, list, students)?) {
-        // Without a submission, Moodle's group may be the one for students who have none.
+        // A group without a submission may be Moodle's default, whose members work apart.
         let is_at_odds = |it: &&Group| {
             let is_part = it.own.is_empty() && group.members.is_subset(&it.members);
             it.members != group.members && !is_part && !it.all().is_disjoint(&group.all())
