@@ -7,9 +7,11 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use tokio::time::{Instant, sleep};
+use tracing::level_filters::LevelFilter;
 
 use self::restore::{BackupFile, RestoreArgs, UsageError};
 use crate::backup;
+use crate::logs::{self, Format};
 use crate::system::{say, signal};
 use crate::tls::authority::{AUTHORITY_DAYS, Authority, Host, valid_for};
 
@@ -76,7 +78,11 @@ pub(super) enum CommandError {
 impl Command {
     pub(super) async fn run(self) -> Result<(), CommandError> {
         match self {
-            Command::Gossip(command) => Ok(command.execute().await.map(|text| say(&text))?),
+            Command::Gossip(command) => {
+                // A warning about the key may explain why no member answers.
+                logs::start(Format::Text, LevelFilter::WARN);
+                Ok(command.execute().await.map(|text| say(&text))?)
+            }
             Command::Certs { dir, days, hosts } => {
                 certs(&dir, days, &hosts).map_err(|error| CommandError::Certificates(dir, error))
             }

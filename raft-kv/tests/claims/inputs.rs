@@ -170,6 +170,16 @@ async fn the_list_of_peers_and_the_gossip_key_are_read_however_they_were_saved()
         let (Ok(said) | Err(said)) = sandbox.run(init);
         assert!(said.contains("already"), "{said}");
     }
+
+    let unmarked: Vec<_> = key.encode_utf16().flat_map(u16::to_le_bytes).collect();
+    fs::write(sandbox.path("key"), unmarked).unwrap();
+    for command in [
+        init,
+        format!("members {} --gossip-key-file key", first.peer),
+    ] {
+        let said = sandbox.run(&command).unwrap_err();
+        assert!(said.contains("UTF-16 with a byte order mark"), "{said}");
+    }
 }
 
 #[test]
