@@ -81,6 +81,15 @@
 //!
 //! This program has no disk, no clients and no snapshots, so it leaves out most of what follows.
 //!
+//! For a loop that survives a crash, copy `examples/durable/main.rs`. Each of its nodes keeps a
+//! [`MemoryStorage`], appends every write to a file, and replays that file when it starts. It needs
+//! the feature `serde`, which makes messages and everything that is stored serializable.
+//!
+//! ```sh
+//! cargo run -p raft-kernel --features serde --example durable -- init target/nodes
+//! cargo run -p raft-kernel --features serde --example durable -- run target/nodes
+//! ```
+//!
 //! # What the caller must do
 //!
 //! The engine cannot see your disk, your network or your clients. To be safe and to make progress,
