@@ -79,7 +79,7 @@ jobs:
         if: matrix.lane == 'test' || matrix.lane == 'kv'
         with:
           path: target/releases
-          key: releases-bookworm-${{ hashFiles('.ci/previous-release') }}
+          key: releases-bookworm-${{ matrix.lane }}-${{ hashFiles('.ci/previous-release') }}
       - name: Fetch the test scripts of etcd-io/raft
         if: matrix.lane == 'test'
         env:
@@ -106,7 +106,7 @@ jobs:
           "$name/etcd" --version
           echo "RECENT_ETCD=$PWD/$name/etcd" >>"$GITHUB_ENV"
       - uses: actions/setup-node@v6
-        if: matrix.lane == 'lint' || matrix.lane == 'book'
+        if: matrix.lane == 'lint' || matrix.lane == 'teaching' || matrix.lane == 'book'
         with:
           node-version: 22
       # .ci/kubernetes installs Kubernetes with it, and the lane `lint` actionlint and cargo-deny.
