@@ -2,7 +2,6 @@
 //! requests whose results these tests expect.
 
 use std::fs;
-use std::process::Command;
 
 use pb::auth_client::AuthClient;
 use pb::cluster_client::ClusterClient;
@@ -13,39 +12,37 @@ use raft_kv_server::proto::etcdserverpb as pb;
 use tonic::metadata::AsciiMetadataValue;
 use tonic::{Code, Request};
 
-use crate::support::{Member, Sandbox, output, put};
+use crate::support::{Member, Sandbox, put};
 
 /// Wrote its files at cluster version 1.
-const OLDEST: &[u8] = include_bytes!("fixtures/9407b209.tar.gz");
+const OLDEST: &str = "9407b209.tar.gz";
 
 /// Wrote its files at cluster version 3, so its backup has etcd's format.
-const VERSION_3: &[u8] = include_bytes!("fixtures/e2abddda.tar.gz");
+const VERSION_3: &str = "e2abddda.tar.gz";
 
 /// Wrote its files at cluster version 4: the store's file 2, senders in headers, `charter`,
 /// `cluster-token`, the record `peer-urls`, and a backup with a hash.
-const VERSION_4: &[u8] = include_bytes!("fixtures/796430c9.tar.gz");
+const VERSION_4: &str = "796430c9.tar.gz";
 
 /// Wrote its files at cluster version 5: `member`, `address-source.txt`, and the users' private key.
-const VERSION_5: &[u8] = include_bytes!("fixtures/50137591.tar.gz");
+const VERSION_5: &str = "50137591.tar.gz";
 
 /// The directories of two programs that ran this server without TLS, at cluster version 5. The
 /// member in `gossip` was started with `--discover`. Each saved the key `color`, and was killed
 /// with the key `logged` only in its log.
-const WITHOUT_TLS: &[u8] = include_bytes!("fixtures/without-tls.tar.gz");
+const WITHOUT_TLS: &str = "without-tls.tar.gz";
 
 /// The revision at which the recording ended.
 const REVISION: i64 = 16;
 
-fn extract(archive: &[u8]) -> Option<Sandbox> {
-    let mut tar = Command::new(harness::needs::program("tar")?);
+fn extract(archive: &str) -> Option<Sandbox> {
     let sandbox = Sandbox::new();
-    fs::write(sandbox.path("archive"), archive).unwrap();
-    output(tar.args(["-xzof", "archive"]).current_dir(sandbox.path(""))).unwrap();
-    Some(sandbox)
+    let archive = format!("tests/release/fixtures/{archive}");
+    harness::unpack(&archive, sandbox.path("")).then_some(sandbox)
 }
 
 /// Unpacks the archive, and returns the hash that the release reported.
-fn unpack(archive: &[u8]) -> Option<(Sandbox, u32)> {
+fn unpack(archive: &str) -> Option<(Sandbox, u32)> {
     let sandbox = extract(archive)?;
     let hash = fs::read_to_string(sandbox.path("hash")).unwrap();
     Some((sandbox, hash.trim().parse().unwrap()))
@@ -198,14 +195,14 @@ async fn opens_completely(sandbox: &Sandbox, data: &str, hash: u32) {
     assert!(sandbox.path(data).join("member/snap/db").exists());
 }
 
-async fn opens_the_directory(archive: &[u8]) {
+async fn opens_the_directory(archive: &str) {
     let Some((sandbox, hash)) = unpack(archive) else {
         return;
     };
     opens_completely(&sandbox, "data", hash).await;
 }
 
-async fn restores_the_backup(archive: &[u8]) {
+async fn restores_the_backup(archive: &str) {
     let Some((sandbox, hash)) = unpack(archive) else {
         return;
     };
@@ -218,7 +215,7 @@ async fn restores_the_backup(archive: &[u8]) {
     opens_completely(&sandbox, "new", hash).await;
 }
 
-async fn salvages_the_directory(archive: &[u8]) {
+async fn salvages_the_directory(archive: &str) {
     let Some((sandbox, hash)) = unpack(archive) else {
         return;
     };
@@ -307,7 +304,7 @@ async fn the_directories_of_the_programs_without_tls_open() {
     }
 }
 
-async fn keeps_its_peer_urls_and_its_token(archive: &[u8]) {
+async fn keeps_its_peer_urls_and_its_token(archive: &str) {
     let Some((sandbox, _)) = unpack(archive) else {
         return;
     };

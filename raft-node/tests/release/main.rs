@@ -7,7 +7,6 @@ mod bank;
 
 use std::fs;
 use std::path::Path;
-use std::process::Command;
 use std::time::Duration;
 
 use bank::{Bank, Receipt, keyed_orders, orders};
@@ -16,26 +15,18 @@ use raft_node::transport::MemoryTransport;
 use raft_node::{Node, StateMachine, backup};
 use tempfile::TempDir;
 
-const FIXTURES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/release/fixtures");
-
 /// Unpacks the files of each release.
 fn unpack(version: u32) -> Vec<TempDir> {
     if cfg!(not(unix)) {
         harness::needs::skip("the fixtures are archives for Unix");
         return Vec::new();
     }
-    let Some(tar) = harness::needs::program("tar") else {
-        return Vec::new();
-    };
     let unpacked = ["e2abddda", "796430c9", "50137591"].map(|release| {
-        let archive = format!("{FIXTURES}/{release}-v{version}.tar.gz");
+        let archive = format!("tests/release/fixtures/{release}-v{version}.tar.gz");
         let files = TempDir::with_prefix(release).unwrap();
-        let mut tar = Command::new(&tar);
-        let status = tar.args(["-xzof", &archive]).current_dir(&files).status();
-        assert!(status.unwrap().success());
-        files
+        harness::unpack(&archive, &files).then_some(files)
     });
-    unpacked.into()
+    unpacked.into_iter().flatten().collect()
 }
 
 async fn start<const VERSION: u32>(directory: &Path) -> Node<Once<Bank<VERSION>>> {

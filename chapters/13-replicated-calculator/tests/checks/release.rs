@@ -8,7 +8,6 @@
 mod calculator;
 #[path = "../../../11-persistence-shutdown/tests/checks/data.rs"]
 mod data;
-mod recorded;
 
 use calculator::{Calculator, Command};
 use raft_node::Node;
@@ -16,9 +15,10 @@ use raft_node::once::{Key, Keyed, Once};
 
 #[tokio::test]
 async fn an_old_directory_keeps_its_value_and_its_keys() -> lesson::Result {
-    let Some(data) = recorded::unpack("tests/checks/version-1.tar.gz") else {
+    let data = data::Data::new()?;
+    if !harness::unpack("tests/checks/version-1.tar.gz", &data.0) {
         return Ok(());
-    };
+    }
     for directory in ["log", "snapshot"] {
         // The first start raises the version, and the second reads what that has stored.
         for _ in 0..2 {

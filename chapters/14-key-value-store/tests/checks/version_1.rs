@@ -4,15 +4,14 @@
 
 #[path = "../../../11-persistence-shutdown/tests/checks/data.rs"]
 mod data;
-#[path = "../../../13-replicated-calculator/tests/checks/recorded.rs"]
-mod recorded;
 
 use std::process::Command;
 
 fn assert_opens(directory: &str) {
-    let Some(data) = recorded::unpack("tests/checks/version-1.tar.gz") else {
+    let data = data::Data::new().unwrap();
+    if !harness::unpack("tests/checks/version-1.tar.gz", &data.0) {
         return;
-    };
+    }
     let answers = |input| {
         let mut command = Command::new(env!("CARGO_BIN_EXE_small-store"));
         command.arg(data.0.join(directory));

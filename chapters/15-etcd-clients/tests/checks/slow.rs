@@ -3,8 +3,6 @@
 
 #[path = "../../../11-persistence-shutdown/tests/checks/data.rs"]
 mod data;
-#[path = "../../../13-replicated-calculator/tests/checks/recorded.rs"]
-mod recorded;
 
 use std::path::Path;
 use std::process::Command;
@@ -212,9 +210,10 @@ async fn a_watch_with_a_negative_revision_or_an_empty_range_is_refused() {
 #[tokio::test]
 async fn a_directory_of_version_1_opens_with_its_whole_history() {
     let archive = "../14-key-value-store/tests/checks/version-1.tar.gz";
-    let Some(data) = recorded::unpack(archive) else {
+    let data = data::Data::new().unwrap();
+    if !harness::unpack(archive, &data.0) {
         return;
-    };
+    }
     for directory in ["log", "snapshot"] {
         let server = Server::start(&data.0.join(directory), None);
         assert_eq!(server.put(put("a", "2")).await.unwrap(), 5);

@@ -1,5 +1,4 @@
 use std::path::Path;
-use std::process::Command;
 
 /// Returns the output and the error messages.
 fn run(folder: &Path, input: &str) -> (String, String) {
@@ -30,14 +29,10 @@ fn a_file_keeps_what_was_written() {
 /// `put deleted value` and `del deleted`.
 #[test]
 fn a_recorded_file_has_its_keys_its_history_and_its_lease() {
-    let Some(tar) = harness::needs::program("tar") else {
-        return;
-    };
     let folder = tempfile::tempdir().unwrap();
-    let mut tar = Command::new(tar);
-    tar.current_dir(env!("CARGO_MANIFEST_DIR"));
-    tar.args(["-xzof", "examples/shell/recorded.tar.gz", "-C"]);
-    harness::output(tar.arg(folder.path())).unwrap();
+    if !harness::unpack("examples/shell/recorded.tar.gz", &folder) {
+        return;
+    }
 
     let input = "get color --at 2\nhistory deleted\nrevoke 7\nget";
     let expected = "color = red  (revision 2, version 1)\n\

@@ -6,6 +6,7 @@
 //! | run a server in the background | [`Process`] |
 //! | type into a program and read its lines | [`Console`] |
 //! | run a program to its end | [`output`], or [`run`] if it takes input or may fail |
+//! | unpack recorded files | [`unpack`] |
 //! | find an address for a server | [`free_address`], [`Ports`] |
 //! | wait for a condition | [`poll`] |
 //! | keep a crate's modules free of cycles | [`layers`] |
@@ -28,7 +29,7 @@ use std::time::Duration;
 
 pub use console::{Console, run};
 pub use ports::{Ports, free_address};
-pub use process::{Process, output, signal};
+pub use process::{Process, output, signal, unpack};
 #[cfg(all(unix, feature = "full"))]
 pub use small_disk::SmallDisk;
 

@@ -7,6 +7,8 @@ use std::ops::{Deref, DerefMut};
 use std::path::Path;
 use std::process::{Child, Command, ExitStatus, Stdio};
 
+use crate::needs;
+
 /// A [`Child`] that is killed on drop, as by `kill -9`.
 pub struct Process(Child);
 
@@ -84,4 +86,15 @@ pub fn output(command: &mut Command) -> Result<String, String> {
     } else {
         Err(String::from_utf8_lossy(&output.stderr).into_owned())
     }
+}
+
+/// Unpacks a `.tar.gz`, whose path is relative to the package, into an existing folder. Returns
+/// `false` if there is no `tar`, and reports that as [`needs::program`] does.
+#[must_use]
+pub fn unpack(archive: &str, folder: impl AsRef<Path>) -> bool {
+    let Some(mut tar) = needs::program("tar").map(Command::new) else {
+        return false;
+    };
+    output(tar.args(["-xzof", archive, "-C"]).arg(folder.as_ref())).expect(archive);
+    true
 }
