@@ -7,6 +7,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use clap::Parser;
+use harness::TIMEOUT;
 use harness::poll::until;
 use raft_kernel::Entry;
 use raft_node::store::{PeerFile, PeerStore, Stable, StableFile};
@@ -15,6 +16,7 @@ use raft_node::transport::MemoryTransport;
 use raft_node::wal::read_stopped;
 use raft_node::{Error, Node, offline};
 use tempfile::TempDir;
+use tokio::time::timeout;
 
 use crate::cli::Flags;
 use crate::conversion::{CONVERTED, OLD, convert};
@@ -53,7 +55,8 @@ impl Cluster {
         let directory = directory.to_str().unwrap();
         let flags = Flags::parse_from(["demo", "--tick-ms", "30", "--data-dir", directory]);
         let node = prepare(&flags).unwrap().node;
-        node.transport(self.network.clone()).start().await.unwrap()
+        let started = timeout(TIMEOUT, node.transport(self.network.clone()).start()).await;
+        started.expect("the node starts in time").unwrap()
     }
 
     /// Starts nodes 1 to 3, and returns them with the sum on which they agree.
@@ -74,7 +77,8 @@ impl Cluster {
     /// Starts node 4, which has left. Its id must not be used again.
     async fn rejoin(&self, sum: u128) {
         let node = self.start(4).await;
-        node.joined().await.unwrap();
+        let joined = timeout(TIMEOUT, node.joined()).await;
+        joined.expect("the node joins in time").unwrap();
         assert_eq!((node.id(), add(&node, 1).await), (5, sum + 1));
     }
 }
