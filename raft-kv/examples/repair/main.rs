@@ -71,7 +71,8 @@ async fn show(root: &Path, stores: &mut Vec<Store>) -> Result<()> {
             .repairs
             .last()
             .is_some_and(|last| last.contains("learner"));
-        is_confirmed && voters.all(|row| row.health == Some(Health::Ready))
+        let is_replaced = report.voters() == [1, 2, 4];
+        is_replaced && is_confirmed && voters.all(|row| row.health == Some(Health::Ready))
     })
     .await?;
     say(&format!(
