@@ -82,7 +82,7 @@ pub struct Config {
     /// When a leader sends a new commit index to its followers.
     pub commit_messages: CommitMessages,
     /// The maximum size of the entries in one message. A message can always contain one entry,
-    /// whatever its size.
+    /// whatever its size. The default is 1 MiB.
     ///
     /// If your transport has a size limit, keep both this value and every proposal well below it,
     /// to leave room for your encoding. Refuse a larger command before you propose it. An entry

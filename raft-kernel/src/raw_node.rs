@@ -47,7 +47,10 @@ use crate::storage::Storage;
 ///         }
 ///         for entry in &ready.apply.entries {
 ///             if let Some(change) = entry.conf_change() {
-///                 node.apply_conf_change(change)?;
+///                 match node.apply_conf_change(change) {
+///                     Ok(_) | Err(raft_kernel::Error::ConfChange(_)) => {}
+///                     Err(error) => return Err(error.into()),
+///                 }
 ///             }
 ///         }
 ///         node.advance(ready)?;

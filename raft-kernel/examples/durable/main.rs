@@ -9,16 +9,22 @@ use std::hash::{BuildHasher, RandomState};
 use std::io::Write;
 use std::path::{Path, PathBuf};
 
-use bincode::config::standard;
 use raft_kernel::{Config, Entry, Error, HardState, Index, MemoryStorage, Message, NodeId};
-use raft_kernel::{Payload, Proposed, RawNode, Role, Term};
+use raft_kernel::{Payload, Proposed, RawNode, Role, Storage, Term};
 
 /// D13: every error that is returned ends the process.
 type Result<T = ()> = std::result::Result<T, Box<dyn std::error::Error>>;
-/// A file has a header, and then a record for each write.
+/// A file has a header, and then a line with a checksum and a record for each write.
+/// Without snapshots, both the file and the `MemoryStorage` grow for ever.
 type Record = (Vec<Entry>, Option<HardState>);
 
 const FOUNDERS: [NodeId; 3] = [1, 2, 3];
+
+enum Input {
+    Tick,
+    Message(Message),
+    Add(u64),
+}
 
 struct Node {
     raft: RawNode<MemoryStorage>,
@@ -31,41 +37,6 @@ struct Node {
 }
 
 impl Node {
-    fn open(id: NodeId, path: PathBuf) -> Result<Node> {
-        let lock = File::create(path.with_extension("lock"))?;
-        lock.try_lock()?; // D1
-        let bytes = fs::read(&path)?; // D1, D2: without its own file, a node stays off.
-        let records = bytes.strip_prefix(header(id).as_bytes());
-        let mut rest = records.ok_or("the file is not this node's")?;
-        let storage = MemoryStorage::new();
-        while let Some((body, next)) = split_record(rest) {
-            let (record, _) = bincode::serde::decode_from_slice(body, standard())?;
-            remember(&storage, &record)?;
-            rest = next;
-        }
-        // D3, D14: only the last record can be torn.
-        if (1..rest.len()).any(|at| split_record(&rest[at..]).is_some()) {
-            return Err("a synced record is damaged, so this node must stay off".into());
-        }
-        let file = replace(&path, &bytes[..bytes.len() - rest.len()])?; // D3, D4
-        let mut config = Config::new(id); // D5: `applied` is 0, so the log is applied again.
-        config.seed = RandomState::new().hash_one(id); // D6
-        let mut raft = RawNode::new(&config, storage)?;
-        match raft.bootstrap(FOUNDERS.map(|id| (id, ""))) {
-            Ok(()) | Err(Error::AlreadyBootstrapped) => {} // D2
-            Err(error) => return Err(error.into()),
-        }
-        Ok(Node {
-            raft,
-            path,
-            file,
-            _lock: lock,
-            proposals: BTreeMap::new(),
-            sum: 0,
-            applied: 0,
-        })
-    }
-
     /// Passes one input to the engine. Then persists, sends and applies, in that order (D7).
     fn turn(&mut self, input: Input, network: &mut VecDeque<Message>) -> Result {
         let result = match input {
@@ -94,7 +65,7 @@ impl Node {
             }
             let record = (ready.append.entries.to_vec(), ready.append.hard_state);
             if !record.0.is_empty() || record.1.is_some() {
-                self.file.write_all(&encode(&record)?)?; // D8
+                self.file.write_all(&line(&serde_json::to_vec(&record)?))?; // D8
                 self.file.sync_data()?; // D3, D23: even without `must_sync`.
                 remember(self.raft.storage(), &record)?;
             }
@@ -111,6 +82,7 @@ impl Node {
     fn apply(&mut self, entry: &Entry) -> Result {
         match &entry.payload {
             Payload::Command(command) => {
+                // Only `Input::Add` proposes, so any other command is a newer version's.
                 let number = u64::from_le_bytes(command[..].try_into()?);
                 self.sum = self.sum.wrapping_add(number);
             }
@@ -127,16 +99,47 @@ impl Node {
         }
         Ok(())
     }
+
+    fn open(id: NodeId, path: PathBuf) -> Result<Node> {
+        let lock = File::create(path.with_extension("lock"))?;
+        lock.try_lock()?; // D1
+        let bytes = fs::read(&path)?; // D1, D2: without its own file, a node stays off.
+        let mut lines = bytes.split_inclusive(|byte| *byte == b'\n');
+        let (storage, mut kept) = (MemoryStorage::new(), header(id));
+        if lines.next() != Some(&kept) {
+            return Err("the file is not this node's".into());
+        }
+        for json in lines.by_ref().map_while(checked) {
+            remember(&storage, &serde_json::from_slice(json)?)?;
+            kept.extend(line(json));
+        }
+        // D3, D14: a crash tears only the last record, and leaves no commit beyond the log.
+        let commit = storage.initial_state()?.hard_state.commit;
+        if lines.any(|later| checked(later).is_some()) || commit > storage.last_index()? {
+            return Err("a synced record is lost".into());
+        }
+        let file = replace(&path, &kept)?; // D3, D4
+        let mut config = Config::new(id); // D5: `applied` is 0, so the log is applied again.
+        config.seed = RandomState::new().hash_one(id); // D6
+        let mut raft = RawNode::new(&config, storage)?;
+        match raft.bootstrap(FOUNDERS.map(|id| (id, ""))) {
+            Ok(()) | Err(Error::AlreadyBootstrapped) => {} // D2
+            Err(error) => return Err(error.into()),
+        }
+        Ok(Node {
+            raft,
+            path,
+            file,
+            _lock: lock,
+            proposals: BTreeMap::new(),
+            sum: 0,
+            applied: 0,
+        })
+    }
 }
 
-enum Input {
-    Tick,
-    Message(Message),
-    Add(u64),
-}
-
-fn header(id: NodeId) -> String {
-    format!("node {id}, founders {FOUNDERS:?}\n")
+fn header(id: NodeId) -> Vec<u8> {
+    format!("node {id}, founders {FOUNDERS:?}\n").into_bytes()
 }
 
 fn remember(storage: &MemoryStorage, (entries, hard_state): &Record) -> Result {
@@ -147,20 +150,15 @@ fn remember(storage: &MemoryStorage, (entries, hard_state): &Record) -> Result {
     Ok(())
 }
 
-/// Returns a checksum, a length and a body.
-fn encode(record: &Record) -> Result<Vec<u8>> {
-    let body = bincode::serde::encode_to_vec(record, standard())?;
-    let checked = [&u32::try_from(body.len())?.to_le_bytes(), &body[..]].concat();
-    Ok([&crc32fast::hash(&checked).to_le_bytes(), &checked[..]].concat())
+fn line(json: &[u8]) -> Vec<u8> {
+    let checksum = format!("{:08x} ", crc32fast::hash(json));
+    [checksum.as_bytes(), json, b"\n"].concat()
 }
 
-/// Returns the first record's body and what follows it, unless that record is damaged.
-fn split_record(bytes: &[u8]) -> Option<(&[u8], &[u8])> {
-    let (checksum, checked) = bytes.split_first_chunk()?;
-    let (length, rest) = checked.split_first_chunk()?;
-    let (body, next) = rest.split_at_checked(u32::from_le_bytes(*length) as usize)?;
-    let actual = crc32fast::hash(&checked[..length.len() + body.len()]);
-    (actual.to_le_bytes() == *checksum).then_some((body, next))
+/// Returns a line's JSON, unless the line is damaged.
+fn checked(stored: &[u8]) -> Option<&[u8]> {
+    let json = stored.get(9..)?.strip_suffix(b"\n")?;
+    (line(json) == stored).then_some(json)
 }
 
 /// Replaces a file atomically and durably.
@@ -173,7 +171,7 @@ fn replace(path: &Path, bytes: &[u8]) -> Result<File> {
     Ok(file)
 }
 
-/// Makes the name of `path` durable. Windows cannot open a directory in this way.
+/// Makes the name of `path` durable. On Windows it cannot, so a power failure may undo a rename.
 fn sync_parent(path: &Path) -> Result {
     if cfg!(unix) {
         File::open(std::path::absolute(path)?.with_file_name(""))?.sync_all()?;
@@ -181,20 +179,27 @@ fn sync_parent(path: &Path) -> Result {
     Ok(())
 }
 
-/// D2: the only way to found the cluster. It fails if `dir` exists.
+/// D2: founds the cluster. On separate machines, create only each machine's own file.
+/// D1: never create a lost file again.
 fn init(dir: &Path) -> Result {
     fs::create_dir(dir)?;
+    sync_parent(dir)?;
     for id in FOUNDERS {
-        replace(&dir.join(format!("{id}.log")), header(id).as_bytes())?;
+        replace(&dir.join(format!("{id}.log")), &header(id))?;
     }
-    sync_parent(dir)
+    Ok(())
 }
 
 fn run(dir: &Path) -> Result {
     let (mut nodes, mut network) = (BTreeMap::new(), VecDeque::new());
     for id in FOUNDERS {
-        let node = Node::open(id, dir.join(format!("{id}.log")));
-        nodes.insert(id, node.map_err(|error| format!("node {id}: {error}"))?);
+        match Node::open(id, dir.join(format!("{id}.log"))) {
+            Ok(node) => _ = nodes.insert(id, node),
+            Err(error) => eprintln!("node {id} stays off: {error}"),
+        }
+    }
+    if nodes.len() <= FOUNDERS.len() / 2 {
+        return Err("there is no majority".into());
     }
     loop {
         std::thread::sleep(std::time::Duration::from_millis(100));
@@ -205,8 +210,11 @@ fn run(dir: &Path) -> Result {
             }
         }
         while let Some(message) = network.pop_front() {
-            let node = nodes.get_mut(&message.to).ok_or("no such node")?;
-            node.turn(Input::Message(message), &mut network)?;
+            if let Some(node) = nodes.get_mut(&message.to) {
+                node.turn(Input::Message(message), &mut network)?;
+            } else if let Some(sender) = nodes.get_mut(&message.from) {
+                sender.raft.report_unreachable(message.to); // D11
+            }
         }
     }
 }

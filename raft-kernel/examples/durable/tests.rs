@@ -6,7 +6,7 @@ use std::{env, fs};
 use harness::Console;
 use raft_kernel::{Entry, Message, MessageBody, Payload};
 
-use crate::{FOUNDERS, Input, Node, encode, header, init, run};
+use crate::{FOUNDERS, Input, Node, Record, header, init, line, run};
 
 /// Makes the test that kills the nodes run them instead, in this directory.
 const CHILD: &str = "DURABLE_EXAMPLE_DIRECTORY";
@@ -20,15 +20,13 @@ fn sums(console: &Console) -> Vec<u64> {
 fn record(index: u64) -> Vec<u8> {
     let payload = Payload::Command(1000_u64.to_le_bytes().to_vec().into());
     let term = 99;
-    encode(&(
-        vec![Entry {
-            term,
-            index,
-            payload,
-        }],
-        None,
-    ))
-    .unwrap()
+    let entry = Entry {
+        term,
+        index,
+        payload,
+    };
+    let record: Record = (vec![entry], None);
+    line(&serde_json::to_vec(&record).unwrap())
 }
 
 fn append(path: &Path, bytes: &[u8]) {
@@ -55,12 +53,16 @@ fn the_sum_survives_kills_and_torn_records() {
     let dir = founded();
     // Any part of this would replace the whole log.
     let whole = record(1);
-    let with_hole = [&whole[..9], &[0], &whole[10..]].concat();
+    let with_hole = [&whole[..20], &[0], &whole[21..]].concat();
     let torn = [&whole[..3], &whole[..whole.len() - 1], &with_hole, &[0; 64]];
     let mut acknowledged = 0;
     for round in 0..3 {
         for (id, end) in FOUNDERS.iter().zip(torn.iter().cycle().skip(round)) {
             append(&dir.path().join(format!("{id}.log")), end);
+        }
+        if round == 2 {
+            // The other two go on.
+            fs::remove_file(dir.path().join("1.log")).unwrap();
         }
         let mut command = Command::new(env::current_exe().unwrap());
         command.args(["the_sum_survives", "--nocapture"]);
@@ -91,14 +93,18 @@ fn a_node_starts_only_once_and_only_from_its_own_file() {
 }
 
 #[test]
-fn damage_before_a_valid_record_stops_the_node_and_erases_nothing() {
+fn a_lost_record_stops_the_node_and_nothing_is_erased() {
     let dir = founded();
     let path = dir.path().join("1.log");
-    let mut bytes = [header(1).into_bytes(), record(1), record(2)].concat();
-    bytes[header(1).len() + 4] ^= 0x80;
-    fs::write(&path, &bytes).unwrap();
-    assert!(refusal(1, &path).contains("damaged"));
-    assert_eq!(fs::read(&path).unwrap(), bytes);
+    let mut damaged = [record(1), record(2)].concat();
+    damaged[20] ^= 0x80;
+    let commit = line(br#"[[], {"term": 1, "vote": null, "commit": 5}]"#);
+    for records in [damaged, commit] {
+        let bytes = [header(1), records].concat();
+        fs::write(&path, &bytes).unwrap();
+        assert!(refusal(1, &path).contains("lost"));
+        assert_eq!(fs::read(&path).unwrap(), bytes);
+    }
 }
 
 #[test]
