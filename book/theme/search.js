@@ -172,6 +172,15 @@
         }
     });
 
+    // mdBook focuses the field once the index has loaded. If that may scroll, Chromium stops restoring
+    // the position of a page that the reader has gone back to.
+    bar.focus = () => HTMLElement.prototype.focus.call(bar, { preventScroll: true });
+
+    const list = document.getElementById("mdbook-searchresults");
+
+    // The results scroll in a box, and mdBook's arrow keys would move the selection out of its sight.
+    document.addEventListener("keydown", () => list.querySelector(".focus")?.scrollIntoView({ block: "nearest" }));
+
     // mdBook compares stems to choose a preview and its highlights, so quotes must not affect them.
     window.elasticlunr.stemmer = (word) => stemmer(
         /['"‘’ʼ“”]/.test(word) ? spelledOut(word).replace(/['"“”]/g, "") : word,
@@ -186,7 +195,6 @@
 
     // mdBook highlights every word of the query, even the "a" in "leader", and has no hook to
     // prevent it. So correct the links and the previews once it has listed them.
-    const list = document.getElementById("mdbook-searchresults");
     new MutationObserver(() => {
         const words = bar.value.match(/[\w-][^\s,]*\w/g) ?? [];
         const specific = words.filter((word) => wordsOf(word).some(isSpecific));

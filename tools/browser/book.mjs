@@ -101,6 +101,8 @@ export function jobs(folder, address, wanted, found, loaded, only = []) {
         list.push(({ browser }) => listings.check(browser, address, found));
         list.push(({ browser }) => search.checkResults(browser, address, desk, found));
         list.push(({ browser }) => search.checkFolds(browser, address, phone, found));
+        list.push(({ browser }) => search.checkFailure(browser, address, phone, found));
+        list.push(...keyboard.jobs(address, found));
     }
     if (wanted === '' || wanted === 'tour') {
         list.push(...tour.jobs(address, all, found));

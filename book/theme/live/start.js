@@ -74,13 +74,6 @@
         observer.observe(place);
     }
 
-    // mdBook would turn the page, which a player with the focus beside the board does not expect.
-    document.documentElement.addEventListener("keydown", (event) => {
-        if (/^Arrow(Left|Right)/.test(event.key) && document.querySelector(".arcade .cluster")) {
-            event.stopPropagation();
-        }
-    });
-
     /** Gives a story its button. Returns a function that opens the story. */
     function offer(place) {
         const [folder, key] = [new URL(place.dataset.files, root), `story:${root.pathname}${place.dataset.story}`];

@@ -1,5 +1,7 @@
 // Keyboard navigation: Tab reaches the controls, and the focus indicator is always visible.
+// The arrow keys turn the page only in plain reading.
 
+import assert from 'node:assert/strict';
 import { focused, settled } from './in-page.mjs';
 import { close, nameOf, open } from '../views.mjs';
 
@@ -83,4 +85,115 @@ async function openTheContents(page, tell) {
             tell('the table of contents button has the wrong aria-expanded value');
         }
     }
+}
+
+/** Presses the key, and returns whether that began to load another page. */
+async function turnsThePage(page, key) {
+    await page.evaluate(() => {
+        window.hasTurned = false;
+        window.navigation.onnavigate = (event) => {
+            if (!event.destination.sameDocument) {
+                window.hasTurned = true;
+                event.preventDefault();
+            }
+        };
+    });
+    await page.keyboard.press(key);
+    await page.evaluate(settled);
+    return page.evaluate(() => window.hasTurned);
+}
+
+async function expectToStay(page, where) {
+    for (const key of ['ArrowLeft', 'ArrowRight']) {
+        assert.ok(!await turnsThePage(page, key), `${key} turns the page ${where}`);
+    }
+}
+
+async function clickBeside(page) {
+    await page.mouse.click(page.viewportSize().width - 3, 100);
+    assert.equal(await page.locator('main :focus').count(), 0, 'the click beside the text has hit a control');
+}
+
+async function arrowsInAListing(page, address) {
+    await page.goto(`${address}15-kubernetes.html#previous`);
+    await page.evaluate(settled);
+    assert.ok(await turnsThePage(page, 'ArrowRight'), 'ArrowRight does not turn the page in plain reading');
+    const terminal = page.locator('#previous ~ * code[tabindex]').first();
+    await terminal.focus();
+    await expectToStay(page, 'in a terminal that scrolls');
+    await page.waitForFunction((it) => it.scrollLeft > 0, await terminal.elementHandle());
+    await clickBeside(page);
+    assert.ok(await turnsThePage(page, 'ArrowRight'), 'ArrowRight does not turn the page after the terminal');
+}
+
+async function arrowsInAChaptersStory(page, address) {
+    await page.goto(`${address}05-three-nodes.html`);
+    await page.getByRole('button', { name: 'Run and change' }).first().click();
+    await page.locator('.runner .cluster').waitFor();
+    await expectToStay(page, 'in a story that was just opened');
+    await clickBeside(page);
+    await expectToStay(page, 'after a click beside a story');
+    await page.evaluate(() => scrollTo(0, 0));
+    assert.ok(await turnsThePage(page, 'ArrowRight'), 'ArrowRight does not turn the page once the story is out of sight');
+}
+
+async function arrowsInTheToursStory(page, address) {
+    await page.goto(`${address}tour/log.html`);
+    await page.locator('.story .cluster').waitFor();
+    await page.locator('.story > p').first().click({ position: { x: 1, y: 1 } });
+    await expectToStay(page, "after a click on a story's text");
+}
+
+async function openAnExperiment(page, address) {
+    await page.goto(`${address}teaching/experiments.html`);
+    const steps = await page.locator('main h2 ~ ol > li').allTextContents();
+    await page.getByRole('link', { name: 'Open the cluster' }).first().click();
+    await page.locator('.cluster .play').waitFor();
+    return steps;
+}
+
+async function keysBesideThePlayground(page, address) {
+    await openAnExperiment(page, address);
+    await clickBeside(page);
+    const before = await page.locator('.cluster').textContent();
+    await expectToStay(page, 'after a click beside the playground');
+    assert.notEqual(await page.locator('.cluster').textContent(), before, 'the arrow keys do not step the run');
+    for (const label of ['Pause', 'Play']) {
+        await page.keyboard.press('p');
+        assert.equal(await page.locator('.cluster .play').textContent(), label, 'P does not play and pause');
+    }
+}
+
+async function experimentsNameTheMenuItems(page, address) {
+    const steps = await openAnExperiment(page, address);
+    const items = [];
+    // A node that is isolated and down offers the opposites.
+    for (const choice of ['Isolate', 'Crash', 'Restart']) {
+        await page.keyboard.press('1');
+        items.push(...await page.getByRole('menuitem').allTextContents());
+        await page.getByRole('menuitem', { name: choice }).press('Enter');
+    }
+    for (const action of steps.flatMap((it) => it.match(/^\w+(?= node \d)|^\w+ \w+ value/) ?? [])) {
+        assert.ok(items.some((it) => it.startsWith(action)), `an experiment says "${action}", but no menu item does`);
+    }
+}
+
+export function jobs(address, found) {
+    const [phone, laptop] = [{ width: 375, height: 553, theme: 'light' }, { width: 1280, height: 720, theme: 'light' }];
+    return [
+        [arrowsInAListing, phone],
+        [arrowsInAChaptersStory, laptop],
+        [arrowsInTheToursStory, laptop],
+        [keysBesideThePlayground, laptop],
+        [experimentsNameTheMenuItems, laptop],
+    ].map(([run, view]) => async ({ browser }) => {
+        const context = await open(browser, view, { viewport: { width: view.width, height: view.height } });
+        try {
+            await run(await context.newPage(), address);
+        } catch (error) {
+            found(run.name, nameOf(view), error.message.split('\n')[0]);
+        } finally {
+            close(context);
+        }
+    });
 }

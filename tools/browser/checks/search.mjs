@@ -327,3 +327,42 @@ export async function checkFolds(browser, address, view, found) {
         close(context);
     }
 }
+
+/** Checks that the search says when its index does not load, and that it tries again. */
+export async function checkFailure(browser, address, view, found) {
+    const context = await open(browser, view);
+    const tell = (fault) => found('search', nameOf(view), fault);
+    try {
+        const page = await context.newPage();
+        const expectNotice = async (when) => {
+            await page.evaluate(settled);
+            if (!await page.getByText('could not be loaded').isVisible() || await page.locator('#fa-spin').isVisible()) {
+                throw new Error(`the search does not say that its index ${when}`);
+            }
+        };
+        const isIndex = (url) => url.pathname.includes('/searchindex');
+        const results = page.locator('#mdbook-searchresults-header', { hasText: 'quorum' });
+
+        // A page's load event waits for the index that its address asks for.
+        await page.route(isIndex, (route) => route.abort(), { times: 1 });
+        await page.goto(`${address}set-up.html?search=quorum`);
+        await expectNotice('is blocked');
+        (await accessibilityFaults(page)).forEach(tell);
+        await page.getByRole('button', { name: 'Try again' }).click();
+        await results.waitFor();
+        if (await page.getByText('could not be loaded').isVisible()) {
+            tell('the notice stays after the index has loaded');
+        }
+
+        await page.route(isIndex, (route) => route.fulfill({ body: '(() => {' }), { times: 1 });
+        await page.goto(`${address}set-up.html`);
+        await Promise.all([page.waitForEvent('pageerror'), page.locator('#mdbook-search-toggle').click()]);
+        await expectNotice('was cut short');
+        await page.keyboard.type('quorum');
+        await results.waitFor();
+    } catch (error) {
+        tell(error.message.split('\n')[0]);
+    } finally {
+        close(context);
+    }
+}
