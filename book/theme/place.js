@@ -2,6 +2,13 @@
 (() => {
     "use strict";
 
+    /** A reader has read on once they have scrolled down a screen, and taken this many milliseconds. */
+    const READING_TIME = 15_000;
+    /** A move by more screens than this is a jump to another place. */
+    const JUMP = 2;
+    /** Pages that are only looked up, however long that takes. */
+    const LOOKED_UP = /\/(glossary|bibliography)\.html$/;
+
     const pages = [...document.querySelectorAll(".toc ol > li > a")];
     const here = pages.find((link) => link.matches("[aria-current]"));
     const resume = document.querySelector(".resume");
@@ -20,12 +27,31 @@
         }
     }
 
-    function note() {
-        if (!resume) {
-            // sidebar.js is loaded first, so it has already handled this event.
-            const section = scrollY > 0 && document.querySelector(".toc [aria-current=location]")?.hash;
-            localStorage.setItem(LEFT_OFF, here.pathname + (section || ""));
+    /** The scrolling since the reader arrived, or last jumped. */
+    let stretch;
+
+    function notePlace() {
+        if (!stretch || Math.abs(scrollY - stretch.farthest) > JUMP * innerHeight) {
+            stretch = { start: scrollY, farthest: scrollY, since: performance.now(), isReading: false };
         }
+        if (scrollY <= stretch.farthest) {
+            return;
+        }
+        stretch.farthest = scrollY;
+        // A short page cannot scroll by a whole screen.
+        const range = document.documentElement.scrollHeight - innerHeight;
+        const isFarEnough = scrollY - stretch.start >= Math.min(innerHeight, range / 2);
+        // A new reader has no place to lose.
+        const isLongEnough = performance.now() - stretch.since >= READING_TIME || !(LEFT_OFF in localStorage);
+        stretch.isReading ||= isFarEnough && isLongEnough;
+        if (stretch.isReading) {
+            // sidebar.js is loaded first, so it has already handled this event.
+            const section = document.querySelector(".toc [aria-current=location]")?.hash ?? "";
+            localStorage.setItem(LEFT_OFF, here.pathname + section);
+        }
+    }
+
+    function noteEnd() {
         if (document.querySelector("main").getBoundingClientRect().bottom <= innerHeight) {
             localStorage.setItem(keyOf(here), "yes");
             here.classList.add("read");
@@ -42,7 +68,14 @@
     on("pageshow", show);
     // The print page has no entry, and a frame is a lecture.
     if (here && parent === window) {
-        on("pageshow", note);
-        on("scroll", note);
+        on("pageshow", noteEnd);
+        on("scroll", noteEnd);
+        if (!resume && !LOOKED_UP.test(here.pathname)) {
+            on("scroll", notePlace);
+            // For a link to a section, this fires before "scroll" does. "hashchange" may not.
+            on("popstate", () => { stretch = null; });
+            // Time in another tab is not time spent reading.
+            on("visibilitychange", () => { stretch = stretch?.isReading ? stretch : null; });
+        }
     }
 })();

@@ -11,6 +11,9 @@ import { PATIENCE, close } from '../views.mjs';
 
 const PHONE = { width: 390, height: 664 };
 const LOG = 'The log, and how to repair it';
+const CHAPTER = '05-three-nodes.html';
+const SHORT_PHONE = { viewport: { width: 375, height: 553 } };
+const LAPTOP = { viewport: { width: 1280, height: 720 } };
 
 const resume = (page) => page.getByRole('link', { name: 'Continue where you left off' });
 const marked = (page) => page.locator('.toc a.read').allTextContents();
@@ -23,6 +26,32 @@ async function visit(page, address) {
 async function scrollToTheEnd(page) {
     await page.evaluate(() => document.querySelector('.nav-wrapper').scrollIntoView());
     await page.evaluate(settled);
+}
+
+const scrolled = (page) => page.evaluate(() => Math.round(scrollY));
+
+/** Scrolls down by half a screen at a time, and lets `seconds` of the page's time pass before each move. */
+async function scrollOn(page, moves, seconds) {
+    for (let move = 0; move < moves; move += 1) {
+        await page.evaluate((milliseconds) => {
+            const now = performance.now() + milliseconds;
+            performance.now = () => now;
+            scrollBy(0, innerHeight / 2);
+        }, seconds * 1000);
+        await page.evaluate(settled);
+    }
+}
+
+const readOn = (page, moves = 4) => scrollOn(page, moves, 20);
+const skim = (page) => scrollOn(page, 5, 1);
+
+/** Where the front page offers to continue, as seen in another tab. */
+async function leftOff(page, site) {
+    const front = await page.context().newPage();
+    await visit(front, `${site}index.html`);
+    const address = await front.locator('.resume').getAttribute('href');
+    await front.close();
+    return address?.replace(site, '');
 }
 
 async function withoutScripts(page, site) {
@@ -49,8 +78,10 @@ async function leaveAndReturn(page, site) {
     await visit(page, `${site}tour/elections.html`);
     assert.deepEqual(await marked(page), [], 'a page is marked before its end was reached');
     await scrollToTheEnd(page);
-    await visit(page, `${site}tour/log.html#puzzle`);
+    await visit(page, `${site}tour/log.html`);
     assert.deepEqual(await marked(page), ['Terms and votes'], 'the page that was read is not marked');
+    await readOn(page);
+    const section = await page.locator('.toc [aria-current=location]').getAttribute('href');
 
     await visit(page, `${site}index.html`);
     assert.ok(await resume(page).filter({ hasText: LOG }).isVisible(), 'the front page does not name the last page');
@@ -58,15 +89,95 @@ async function leaveAndReturn(page, site) {
     assert.deepEqual(await accessibilityFaults(page), [], 'axe objects to the link to continue');
     await resume(page).click();
     await page.waitForURL(/tour\/log\.html/);
-    assert.equal(new URL(page.url()).hash, '#puzzle', 'the link to continue misses the section');
+    assert.equal(new URL(page.url()).hash, section, 'the link to continue misses the section');
 }
+
+async function glanceElsewhere(page, site) {
+    await visit(page, site + CHAPTER);
+    await readOn(page, 10);
+    const place = await leftOff(page, site);
+    assert.ok(place?.startsWith(`${CHAPTER}#`), `reading leads to ${place}`);
+    const expectKept = async (glance) => {
+        const now = await leftOff(page, site);
+        assert.equal(now, place, `${glance} moves the place to ${now}`);
+    };
+
+    const tab = await page.context().newPage();
+    for (const address of [CHAPTER, 'glossary.html', 'tour/log.html#puzzle', '10-separate-processes.html?highlight=loop#the-event-loop']) {
+        await visit(tab, site + address);
+        await skim(tab);
+        await expectKept(`a glance at ${address}`);
+    }
+    await page.locator('.toc ul a').last().dispatchEvent('click');
+    await page.evaluate(settled);
+    await readOn(page, 1);
+    await expectKept('a link to a later section');
+    await scrollToTheEnd(page);
+    await page.evaluate(() => scrollTo(0, 0));
+    await page.evaluate(settled);
+    await expectKept('a jump to the end and to the top');
+    await visit(tab, `${site}glossary.html`);
+    await readOn(tab);
+    await expectKept('a long look at the glossary');
+
+    await visit(tab, `${site}12-write-ahead-log.html`);
+    await readOn(tab);
+    assert.match(await leftOff(page, site), /^12-write/, 'reading another chapter does not move the place');
+}
+
+const searchAndReturn = (name) => async (page, site) => {
+    await visit(page, site + name);
+    await readOn(page, 6);
+    const [top, place] = [await scrolled(page), await leftOff(page, site)];
+    const expectSame = async (after) => {
+        await page.evaluate(settled);
+        const now = await scrolled(page);
+        assert.ok(Math.abs(now - top) <= 2, `${after} moves the page from ${top} to ${now}`);
+        assert.equal(await leftOff(page, site), place, `${after} changes the saved place`);
+    };
+    const [icon, result] = [page.locator('#mdbook-search-toggle'), page.locator('#mdbook-searchresults a').first()];
+    const search = async () => {
+        await page.keyboard.press('/');
+        await page.keyboard.type('split brain');
+        await page.waitForURL((url) => url.searchParams.get('search') === 'split brain');
+        await result.waitFor();
+    };
+
+    await search();
+    await page.keyboard.press('Escape');
+    await expectSame('closing the search with Esc');
+    // The menu bar has scrolled away, and a real click would scroll to it first.
+    await icon.dispatchEvent('click');
+    await icon.click();
+    await expectSame('closing the search with its icon');
+
+    await search();
+    await result.click();
+    await page.waitForURL((url) => url.searchParams.has('highlight'));
+    await page.goBack();
+    await result.waitFor();
+    await expectSame('going back from a result');
+    await page.goBack();
+    await result.waitFor({ state: 'hidden' });
+    await expectSame('going back from the search');
+
+    for (const closer of [icon, page.locator('main')]) {
+        await search();
+        await closer.dispatchEvent('click');
+        await page.locator('.toc ul a').first().dispatchEvent('click');
+        await page.evaluate(settled);
+        assert.ok(await result.isHidden(), 'the search covers the section that a link leads to');
+    }
+};
 
 async function lectureIsNotLeftOff(page, site) {
     await visit(page, `${site}tour/log.html`);
+    await readOn(page);
     await page.getByRole('button', { name: 'Show as a lecture' }).click();
     const frame = await (await page.locator('.lecture-hall iframe').elementHandle()).contentFrame();
     await frame.locator('.lecture-bar').waitFor();
     await frame.goto(`${site}tour/commit.html?lecture=first`);
+    await readOn(frame);
     const shown = await frame.locator('main h1').evaluate((it) => getComputedStyle(it, '::before').content);
     assert.equal(shown, 'none', 'the lecture shows the position');
     await visit(page, `${site}index.html`);
@@ -124,6 +235,10 @@ export function jobs(folder, address, found) {
         ['without JavaScript', withoutScripts, address, { javaScriptEnabled: false }],
         ['returning', leaveAndReturn, address],
         ['returning to files', leaveAndReturn, `${pathToFileURL(folder)}/`],
+        ['after a glance', glanceElsewhere, address],
+        ['after a search on a laptop', searchAndReturn(CHAPTER), address, LAPTOP],
+        ['after a search on a phone', searchAndReturn(CHAPTER), address, SHORT_PHONE],
+        ['after a search in the tour', searchAndReturn('tour/log.html'), address, SHORT_PHONE],
         ['after a lecture', lectureIsNotLeftOff, address],
         ['moved sections', followMovedSections, address],
         ['contents and printer', contentsAndPrinter, address],
