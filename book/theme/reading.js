@@ -1,6 +1,5 @@
 // Makes mdBook's mouse-only controls keyboard accessible, keeps the menu bar from covering the
-// content, keeps the arrow keys and the search from taking the reader away, and opens the fold that
-// a link or a search leads into.
+// content, and opens the fold that a link or a search leads into.
 (() => {
     "use strict";
 
@@ -63,110 +62,6 @@
     for (const box of boxes) {
         watcher.observe(box);
     }
-
-    // mdBook turns the page on the left and right arrow keys, which must not interrupt a reader who is
-    // working in a box that scrolls, or in something that runs.
-    const SCROLLS = "main :is(pre, .table-wrapper, figure):is([tabindex='0'], :has([tabindex='0']))";
-    const RUNS = ".live, .runner, .story, figure.stepper";
-    /** The board that is this page's purpose, if any. It has the keys from the start. */
-    const board = document.querySelector(".arcade .live, .live[data-kind=playground]");
-    let lastUsed;
-
-    for (const type of ["pointerdown", "focusin"]) {
-        addEventListener(type, ({ target }) => {
-            // A click that misses a running cluster does not end the work in it.
-            lastUsed = target.closest?.(RUNS) ?? target.closest?.(SCROLLS) ?? lastUsed?.closest(RUNS);
-        }, { capture: true });
-    }
-
-    function isOnScreen(element) {
-        const { top, bottom } = element.getBoundingClientRect();
-        return bottom > 0 && top < innerHeight;
-    }
-
-    document.documentElement.addEventListener("keydown", (event) => {
-        const { key, target } = event;
-        const area = lastUsed && isOnScreen(lastUsed) ? lastUsed : board;
-        const isPlain = !event.altKey && !event.ctrlKey && !event.metaKey && !event.shiftKey;
-        if (!area || !isPlain || target.matches("input, select, textarea") || target.closest(".lecture")) {
-            return;
-        }
-        if (key === "ArrowLeft" || key === "ArrowRight") {
-            event.stopPropagation();
-        }
-        // A cluster's shortcuts also work when the focus is beside it.
-        const cluster = area.querySelector(".cluster");
-        if (cluster && !cluster.contains(target) && isOnScreen(cluster)
-            && !cluster.dispatchEvent(new KeyboardEvent("keydown", { key, cancelable: true }))) {
-            event.preventDefault();
-        }
-    });
-
-    // mdBook scrolls to the top when it opens the search. book.css lays the search over the text
-    // instead, so undo that before it is drawn. The browser's history then keeps the right position.
-    const searchIcon = document.getElementById("mdbook-search-toggle");
-    for (const [source, type] of [[document, "keydown"], [searchIcon, "click"]]) {
-        let before;
-        addEventListener(type, () => { before = scrollY; }, { capture: true });
-        source.addEventListener(type, () => {
-            if (scrollY === 0 && searchIcon.ariaExpanded === "true") {
-                scrollTo(0, before);
-            }
-        });
-    }
-
-    // Close the search when the reader turns to the page below it. Only Esc also takes the query out
-    // of the address, where it would reopen the search at the next link to a section.
-    for (const type of ["click", "focusin"]) {
-        document.addEventListener(type, ({ target }) => {
-            const shouldClose = searchIcon.ariaExpanded === "true"
-                ? !target.closest?.("#mdbook-search-wrapper, #mdbook-search-toggle")
-                : new URLSearchParams(location.search).has("search");
-            if (shouldClose) {
-                document.body.dispatchEvent(new KeyboardEvent("keydown", { key: "Escape", bubbles: true }));
-            }
-        });
-    }
-
-    // If the search's index fails to load, mdBook shows its spinner for ever. This cannot be in
-    // search.js, which is part of that download.
-    const INDEX = "mdbook-search-index";
-    const searchForm = document.getElementById("mdbook-searchbar-outer");
-    const notice = searchForm.appendChild(Object.assign(document.createElement("div"), { className: "search-failure", role: "alert" }));
-    const retryButton = Object.assign(document.createElement("button"), { type: "button", textContent: "Try again" });
-    let failedScript;
-
-    function checkIndex() {
-        const script = document.getElementById(INDEX);
-        if (window.search.index) {
-            notice.replaceChildren();
-        } else if (script) {
-            failedScript = script;
-            // Without the element, mdBook also tries again when the search is next opened.
-            script.remove();
-            searchForm.classList.remove("searching");
-            if (!notice.hasChildNodes()) {
-                notice.append("The search could not be loaded. Check your connection. ", retryButton);
-            }
-        }
-    }
-
-    function retryIndex() {
-        if (failedScript && !document.getElementById(INDEX)) {
-            const { id, src, onload } = failedScript;
-            searchForm.classList.add("searching");
-            document.head.append(Object.assign(document.createElement("script"), { id, src, onload }));
-        }
-    }
-
-    // A download that was cut short may end with "load".
-    for (const type of ["load", "error"]) {
-        document.addEventListener(type, ({ target }) => target.id === INDEX && checkIndex(), { capture: true });
-    }
-    // If the address has a query, the download may have failed before this script ran.
-    addEventListener("load", checkIndex);
-    retryButton.addEventListener("click", retryIndex);
-    document.getElementById("mdbook-searchbar").addEventListener("keyup", retryIndex);
 
     /** The closed fold that hides the element. A fold's summary is always in view. */
     function foldAround(element) {

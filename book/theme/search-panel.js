@@ -1,0 +1,70 @@
+// Keeps the reader's place while the search is open, and reports an index that fails to load.
+(() => {
+    "use strict";
+
+    // mdBook scrolls to the top when it opens the search. book.css lays the search over the text
+    // instead, so undo that before it is drawn. The browser's history then keeps the right position.
+    const searchIcon = document.getElementById("mdbook-search-toggle");
+    for (const [source, type] of [[document, "keydown"], [searchIcon, "click"]]) {
+        let before;
+        addEventListener(type, () => { before = scrollY; }, { capture: true });
+        source.addEventListener(type, () => {
+            if (scrollY === 0 && searchIcon.ariaExpanded === "true") {
+                scrollTo(0, before);
+            }
+        });
+    }
+
+    // Close the search when the reader turns to the page below it. Only Esc also takes the query out
+    // of the address, where it would reopen the search at the next link to a section.
+    for (const type of ["click", "focusin"]) {
+        document.addEventListener(type, ({ target }) => {
+            const shouldClose = searchIcon.ariaExpanded === "true"
+                ? !target.closest?.("#mdbook-search-wrapper, #mdbook-search-toggle")
+                : new URLSearchParams(location.search).has("search");
+            if (shouldClose) {
+                document.body.dispatchEvent(new KeyboardEvent("keydown", { key: "Escape", bubbles: true }));
+            }
+        });
+    }
+
+    // If the search's index fails to load, mdBook shows its spinner for ever. This cannot be in
+    // search.js, which is part of that download.
+    const INDEX = "mdbook-search-index";
+    const searchForm = document.getElementById("mdbook-searchbar-outer");
+    const notice = searchForm.appendChild(Object.assign(document.createElement("div"), { className: "search-failure", role: "alert" }));
+    const retryButton = Object.assign(document.createElement("button"), { type: "button", textContent: "Try again" });
+    let failedScript;
+
+    function checkIndex() {
+        const script = document.getElementById(INDEX);
+        if (window.search.index) {
+            notice.replaceChildren();
+        } else if (script) {
+            failedScript = script;
+            // Without the element, mdBook also tries again when the search is next opened.
+            script.remove();
+            searchForm.classList.remove("searching");
+            if (!notice.hasChildNodes()) {
+                notice.append("The search could not be loaded. Check your connection. ", retryButton);
+            }
+        }
+    }
+
+    function retryIndex() {
+        if (failedScript && !document.getElementById(INDEX)) {
+            const { id, src, onload } = failedScript;
+            searchForm.classList.add("searching");
+            document.head.append(Object.assign(document.createElement("script"), { id, src, onload }));
+        }
+    }
+
+    // A download that was cut short may end with "load".
+    for (const type of ["load", "error"]) {
+        document.addEventListener(type, ({ target }) => target.id === INDEX && checkIndex(), { capture: true });
+    }
+    // If the address has a query, the download may have failed before this script ran.
+    addEventListener("load", checkIndex);
+    retryButton.addEventListener("click", retryIndex);
+    document.getElementById("mdbook-searchbar").addEventListener("keyup", retryIndex);
+})();
