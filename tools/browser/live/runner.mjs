@@ -102,9 +102,34 @@ async function findTheBrokenPromise(visit) {
     await story.shows('3 -> 2 t2 You have my vote.', '[aria-selected=true]');
     assert.equal(await story.nodes('leader.marked'), 'n1 n2', 'the two leaders are not marked');
     [...await accessibilityFaults(visit.page), ...await colourFaults(visit.page)].forEach(visit.tell);
-    await story.field.fill('let mut cluster = Cluster::of_three()?; cluster.tick(9)?;');
+    await story.field.fill('let mut cluster = Cluster::of_three()?; cluster.bootstrap()?;');
     await story.press('Run');
     await story.shows('The story did not finish', '.verdict > b');
+}
+
+async function nameWhatIsUnknown(visit) {
+    const story = await openStory(visit, 'my_story');
+    const start = 'let mut cluster = Cluster::of_three()?;';
+    for (const [text, hint] of [
+        [`${start}\ncluster.time_ot(1)?;`, 'Line 2: The page does not know time_ot.'],
+        [start.replace('three', 'tree'), 'Line 1: The page does not know of_tree.'],
+        [`${start}\nasert_eq!(cluster.describe(1)?, "");`, 'Line 2: The page does not know asert_eq!.'],
+    ]) {
+        await story.field.fill(text);
+        await story.press('Run');
+        await story.shows(hint, '.verdict');
+        await assertOnScreen(story.place, '.result .verdict');
+    }
+}
+
+async function nameAMissingNode(visit) {
+    const story = await openStory(visit, 'my_story');
+    await story.field.fill('let mut cluster = Cluster::of_three()?;\ncluster.talk(&[1, 4])?;');
+    await story.press('Run');
+    await story.shows('Line 2: There is no node 4.', '.verdict');
+    await story.field.fill('let mut cluster = Cluster::new(3)?;\ncluster.node(1)?.bootstrap(&[1, 4])?;');
+    await story.press('Run');
+    await story.shows('There is no node 4', '.kept');
 }
 
 /** Safari has no scroll anchoring, so a late font moves the page there. */
@@ -184,7 +209,7 @@ async function keepAndShareAnEdit(visit) {
     await visit.page.evaluate(() => { navigator.clipboard.writeText = (link) => { window.copied = link; }; });
     await story.press('Copy link');
     const link = await visit.page.evaluate(() => window.copied);
-    await visit.inFreshContext(`${link}.`, async (other) => {
+    await visit.inFreshContext(`${link}).`, async (other) => {
         const shared = await openStory(other, 'a_split_vote');
         assert.equal(await shared.field.inputValue(), text, 'the link loses the edit');
         await shared.shows('<img src=x>', '.failure');
@@ -220,6 +245,8 @@ export const checks = ({ withStories }) => [
     [PAGE, moving(LAPTOP), interruptAStory],
     [PAGE, { ...PHONE, width: 844, height: 390 }, seeTheVerdictSideways],
     [PAGE, NARROW, findTheBrokenPromise],
+    [PAGE, SHORT, nameWhatIsUnknown],
+    [PAGE, SHORT, nameAMissingNode],
     ['index.html', SHORT, followALinkToAStory],
     [PAGE, SHORT, takeTheShortcut],
     [PAGE, KEYBOARD, electAnotherNode],

@@ -184,6 +184,7 @@ mod tests {
             judge.observe(&NodeView {
                 id,
                 role: Role::Follower,
+                voters: Vec::new(),
                 hard_state: HardState::default(),
                 snapshot: EntryId { index, term: 2 },
                 entries: Vec::new(),

@@ -18,6 +18,7 @@ mod tokens;
 mod transcript;
 mod verbs;
 mod view;
+mod vocabulary;
 
 use serde::Deserialize;
 use serde_json::{Value, json};

@@ -2,7 +2,7 @@
 
 use crate::tokens::{self, SyntaxError, Token};
 use crate::verbs::{self, Arguments, PLACEHOLDERS, VERBS, Verb};
-use crate::{MAX_NODES, MAX_STATEMENTS, punctuation};
+use crate::{MAX_NODES, MAX_STATEMENTS, punctuation, vocabulary};
 
 const BEGINNING: &str = "A story begins with `let mut cluster = Cluster::of_three()?;`.";
 const COMPARISON: &str =
@@ -42,7 +42,7 @@ pub(crate) fn parse(text: &str, verbs: &[&str]) -> Result<Vec<Statement>, Syntax
     let mut parser = Parser {
         verbs,
         log: None,
-        has_cluster: false,
+        size: None,
     };
     let mut statements = Vec::new();
     for tokens in tokens::split(text)?.chunk_by(|a, b| !is_boundary(a.text, b.text)) {
@@ -56,7 +56,7 @@ pub(crate) fn parse(text: &str, verbs: &[&str]) -> Result<Vec<Statement>, Syntax
         let action = parser.statement(tokens)?;
         statements.push(Statement { lines, action });
     }
-    if !parser.has_cluster {
+    if parser.size.is_none() {
         let hint = BEGINNING.to_owned();
         return Err(SyntaxError { line: 1, hint });
     }
@@ -69,12 +69,28 @@ fn is_boundary(before: &str, after: &str) -> bool {
     before == ";" || (before.ends_with(['?', ')', '"']) && begins)
 }
 
+/// Explains a statement that cannot begin with `first`, whatever words follow.
+fn misplaced(first: &Token) -> Option<SyntaxError> {
+    let hint = match first.text {
+        "for" | "while" | "loop" => "The page has no loops. Repeat the lines.",
+        "#" | "fn" | "mod" | "use" => "Paste one test at a time, without the rest of its file.",
+        "+" | "-" | "*" | ">" | "`" => {
+            "This line begins with a sign from a diff or from Markdown. Delete it."
+        }
+        "Ok" | "}" => "Leave this out: the function around your story is already there.",
+        _ => return None,
+    };
+    let (line, hint) = (first.line, hint.to_owned());
+    Some(SyntaxError { line, hint })
+}
+
 #[derive(Clone)]
 struct Parser<'a> {
     verbs: &'a [&'a str],
     /// The value of the only variable besides `cluster`.
     log: Option<String>,
-    has_cluster: bool,
+    /// The number of nodes in the latest cluster.
+    size: Option<u64>,
 }
 
 impl Parser<'_> {
@@ -91,7 +107,10 @@ impl Parser<'_> {
             Err(hint) => {
                 let is_valid = |words: &[&str]| self.clone().action(words).is_ok();
                 let line = tokens[0].line;
-                Err(punctuation::diagnose(body, &is_valid).unwrap_or(SyntaxError { line, hint }))
+                Err(punctuation::diagnose(body, &is_valid)
+                    .or_else(|| misplaced(&tokens[0]))
+                    .or_else(|| vocabulary::diagnose(body, &hint))
+                    .unwrap_or(SyntaxError { line, hint }))
             }
         }
     }
@@ -130,18 +149,6 @@ impl Parser<'_> {
             ["let", ..] if !words.contains(&"Cluster") => {
                 Err("The page knows only `let mut cluster = …;` and `let log = \"…\";`.".into())
             }
-            ["for" | "while" | "loop", ..] => {
-                Err("The page has no loops. Repeat the lines.".into())
-            }
-            ["#" | "fn" | "mod" | "use", ..] => {
-                Err("Paste one test at a time, without the rest of its file.".into())
-            }
-            ["+" | "-" | "*" | ">" | "`", ..] => {
-                Err("This line begins with a sign from a diff or from Markdown. Delete it.".into())
-            }
-            ["Ok" | "}", ..] => {
-                Err("Leave this out: the function around your story is already there.".into())
-            }
             ["if" | "match", ..] | [_, "!", ..] => Err(UNKNOWN.into()),
             [] => Err("There is one `;` too many.".into()),
             _ => self.call(words, "{}").map(Action::Evaluate),
@@ -178,14 +185,17 @@ impl Parser<'_> {
         // The hint for `node(1)?.tick()` is `tick(1)`.
         let counts = |it: &&Verb| it.name != "node" || words.contains(&"bootstrap");
         let verb = words.iter().filter_map(named).find(counts);
-        let Verb { name, pattern, .. } = verb.ok_or_else(|| with_choices(UNKNOWN))?;
+        let Verb { name, pattern, .. } = verb.ok_or_else(|| match words {
+            ["let", ..] => BEGINNING.to_owned(),
+            _ => with_choices(UNKNOWN),
+        })?;
         if !self.verbs.contains(name) {
             return Err(with_choices(&format!(
                 "The program gets `{name}` later in the book."
             )));
         }
-        self.has_cluster |= pattern.starts_with("let");
-        if !self.has_cluster {
+        let is_constructor = pattern.starts_with("let");
+        if self.size.is_none() && !is_constructor {
             return Err(BEGINNING.into());
         }
         let Some(arguments) = arguments(pattern, words) else {
@@ -202,7 +212,34 @@ impl Parser<'_> {
         if is_empty || arguments.size > MAX_NODES as u64 || arguments.group.len() > MAX_NODES {
             return Err(format!("In the page, a story has 1 to {MAX_NODES} nodes."));
         }
+        if is_constructor {
+            self.size = Some(if *name == "new" { arguments.size } else { 3 });
+        }
+        if pattern.contains("NODE") {
+            self.check_nodes(&[arguments.node])?;
+        }
+        let may_be_absent = match *name {
+            // A voter need not run. `remarks.rs` names one that does not.
+            "add_voters" | "node" => true,
+            "bootstrap_voters" => false,
+            // `ALL` has three nodes, but also serves a smaller cluster.
+            _ => words.contains(&"ALL"),
+        };
+        if !may_be_absent {
+            self.check_nodes(&arguments.group)?;
+        }
         Ok(Expression::Call(name, arguments))
+    }
+
+    fn check_nodes(&self, ids: &[u64]) -> Result<(), String> {
+        let size = self.size.ok_or(BEGINNING)?;
+        let Some(id) = ids.iter().find(|id| !(1..=size).contains(id)) else {
+            return Ok(());
+        };
+        Err(match size {
+            1 => format!("There is no node {id}. This cluster has only node 1."),
+            _ => format!("There is no node {id}. This cluster has nodes 1 to {size}."),
+        })
     }
 }
 

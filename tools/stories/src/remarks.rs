@@ -1,6 +1,6 @@
 //! Describes the end of a story that has broken no promise, including what only looks like harm.
 
-use raft_kernel::{Entry, Role};
+use raft_kernel::{Change, Entry, Role};
 
 use crate::judge::Judge;
 use crate::view::{NodeView, command};
@@ -9,6 +9,7 @@ use crate::view::{NodeView, command};
 /// `accepted` has the entry of each command that a leader has taken from its client.
 pub(crate) fn remarks(judge: &Judge, accepted: &[Entry]) -> Vec<String> {
     let mut remarks = leaders(&judge.nodes);
+    remarks.extend(absent(&judge.nodes));
     remarks.extend(dropped(judge, accepted));
     remarks.extend(behind(&judge.nodes));
     remarks
@@ -35,6 +36,22 @@ fn leaders(nodes: &[NodeView]) -> Vec<String> {
         ));
     }
     remarks
+}
+
+fn absent(nodes: &[NodeView]) -> Option<String> {
+    let entries = nodes.iter().flat_map(|it| &it.entries);
+    let changes = entries
+        .filter_map(Entry::conf_change)
+        .flat_map(|it| &it.changes);
+    let newcomers = changes.filter_map(|change| match change {
+        Change::AddVoter(id) => Some(id),
+        _ => None,
+    });
+    let mut voters = nodes.iter().flat_map(|it| &it.voters).chain(newcomers);
+    let id = voters.find(|&&id| nodes.iter().all(|it| it.id != id))?;
+    Some(format!(
+        "There is no node {id}, so that voter will never answer."
+    ))
 }
 
 fn dropped(judge: &Judge, accepted: &[Entry]) -> Option<String> {

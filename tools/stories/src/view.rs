@@ -9,6 +9,7 @@ use crate::Result;
 pub(crate) struct NodeView {
     pub(crate) id: NodeId,
     pub(crate) role: Role,
+    pub(crate) voters: Vec<NodeId>,
     /// As the engine has it. The disk may be behind.
     pub(crate) hard_state: HardState,
     /// The last entry that a snapshot has replaced.
@@ -37,6 +38,7 @@ impl NodeView {
         let mut view = Self {
             id: status.id,
             role: status.soft_state.role,
+            voters: status.config.conf_state().voters,
             hard_state: status.hard_state,
             snapshot: EntryId {
                 index: first - 1,

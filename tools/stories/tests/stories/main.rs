@@ -45,6 +45,105 @@ fn what_is_not_understood_gets_its_line_and_a_hint() {
 }
 
 #[test]
+fn an_unknown_word_is_named_with_its_line() {
+    for (text, word) in [
+        ("cluster.time_ot(1)?;", "time_ot"),
+        ("cluster.log(1)?;", "log"),
+        ("cluster.node(1)?.bootstrp(&ALL)?;", "bootstrp"),
+        ("let mut cluster = Cluster::of_tree()?;", "of_tree"),
+        ("let mut cluster = Clustr::of_three()?;", "Clustr"),
+        ("asert_eq!(cluster.describe(1)?, \"\");", "asert_eq!"),
+        ("assert_eq!(\ncluster.descibe(1)?, \"\");", "descibe"),
+        ("assert_eq!(cluster.describe(1)?, lg);", "lg"),
+        ("assert_ne!(\"\", fromat!(\"\"));", "fromat!"),
+        ("assert!(cluster.states_agre()?);", "states_agre"),
+        ("clustr.tick(1)?;", "clustr"),
+        ("cluster.tick(leader)?;", "leader"),
+        ("cluster.talk(&AL)?;", "AL"),
+    ] {
+        let answer = run("a_lost_write", text);
+        let start = format!("The page does not know `{word}`. ");
+        let hint = answer["error"].as_str().unwrap();
+        assert!(hint.starts_with(&start), "{text}: {hint}");
+        assert_eq!(answer["line"], 1 + text.lines().count(), "{text}");
+    }
+}
+
+#[test]
+fn no_word_is_blamed_for_another_mistake() {
+    for text in [
+        "cluster.talk(1, 2)?;",
+        "cluster.tick1)?;",
+        "assert_eq!(log, \"some words\");",
+        "for id in ALL { cluster.tick(id)?; }",
+        "fn another() {}",
+    ] {
+        let answer = run("a_lost_write", text);
+        let hint = answer["error"].as_str().unwrap();
+        assert!(!hint.contains("does not know"), "{text}: {hint}");
+    }
+}
+
+#[test]
+fn a_node_that_does_not_exist_is_named() {
+    let book = ask(&json!({ "story": "a_lost_write" }));
+    let verbs = book["verbs"].as_array().unwrap().iter();
+    let unlisted = [
+        "cluster.node(NODE)?.bootstrap(&ALL)?",
+        "assert_eq!(cluster.describe(NODE)?, \"\")",
+    ];
+    let patterns = verbs.map(|it| it["pattern"].as_str().unwrap());
+    for pattern in patterns.chain(unlisted) {
+        for id in [0, 4] {
+            let text = pattern
+                .replace("NODE", &id.to_string())
+                .replace("GROUP", &format!("&[1, {id}]"));
+            if text == pattern {
+                continue;
+            }
+            let text = (text.replace("WORDS", "\"\""))
+                .replace("NEWCOMER", "2")
+                .replace("COMMAND", "10");
+            let answer = run("a_lost_write", &format!("{text};"));
+            let hint = format!("There is no node {id}. This cluster has nodes 1 to 3.");
+            assert_eq!(answer, json!({ "error": hint, "line": 2 }), "{text}");
+        }
+    }
+}
+
+#[test]
+fn the_latest_cluster_decides_which_nodes_exist() {
+    for (size, call, missing) in [
+        (5, "talk(&[1, 5])", None),
+        (2, "talk(&[1, 3])", Some("no node 3")),
+        (2, "talk(&ALL)", None),
+        (2, "bootstrap_voters(&ALL)", Some("no node 3")),
+        (1, "tick(2)", Some("only node 1")),
+    ] {
+        let text = format!("let mut cluster = Cluster::new({size})?; cluster.{call}?;");
+        let answer = run("a_lost_write", &text);
+        match missing {
+            Some(hint) => assert!(answer["error"].to_string().contains(hint), "{answer}"),
+            None => assert!(answer["error"].is_null(), "{answer}"),
+        }
+    }
+}
+
+#[test]
+fn a_voter_that_never_starts_is_allowed_and_named() {
+    for text in [
+        "cluster.add_voter(1, 4)?;",
+        "cluster.add_voters(1, &[4])?;",
+        "let mut cluster = Cluster::new(1)?; cluster.bootstrap()?; cluster.add_voter(1, 4)?;
+         cluster.compact(1)?;",
+        "let mut cluster = Cluster::new(3)?; cluster.node(1)?.bootstrap(&[1, 4])?;",
+    ] {
+        let remarks = run("a_lost_write", text)["remarks"].to_string();
+        assert!(remarks.contains("There is no node 4"), "{text}: {remarks}");
+    }
+}
+
+#[test]
 fn a_story_that_would_go_on_for_ever_is_stopped() {
     let stalled =
         "let mut cluster = Cluster::new(1)?; cluster.stall_disks(&[1]); cluster.bootstrap()?;";
