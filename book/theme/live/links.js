@@ -7,6 +7,9 @@
 
 import { button } from "./dom.js";
 
+/** A link that ends a sentence is often copied with its punctuation. The limit keeps the search linear. */
+export const withoutPunctuation = (link) => link.replace(/[.,)]{1,9}$/, "");
+
 /** Enough characters for the longest game that the engine accepts. */
 const LONGEST = 5000;
 
@@ -17,8 +20,7 @@ export function encodeGame({ script, isRuleOn, made }) {
 
 /** Returns the game, or `{ name, error }`, or nothing if the fragment is not about a game. */
 export function decodeGame(fragment) {
-    // A link that ends a sentence is often copied with the full stop.
-    const [version, name, rule, ...words] = fragment.slice(0, LONGEST).replace(/[.,)]$/, "").split(".");
+    const [version, name, rule, ...words] = withoutPunctuation(fragment.slice(0, LONGEST)).split(".");
     if (!/^b\d+$/.test(version) || name === undefined) {
         return undefined;
     }
@@ -47,7 +49,7 @@ export function decodeStory(fragment, id) {
     if (!fragment.startsWith("s1.")) {
         return { error: "This link needs a newer edition of the book." };
     }
-    const [, name, data, count] = fragment.match(/^s1\.([\w-]+)\.([\w-]*)\.(\d+)[.,)]*$/) ?? [];
+    const [, name, data, count] = withoutPunctuation(fragment).match(/^s1\.([\w-]+)\.([\w-]*)\.(\d+)$/) ?? [];
     if (name !== id || data.length !== Math.ceil(count * 4 / 3)) {
         return { error: "This link is incomplete or damaged." };
     }

@@ -4,18 +4,23 @@ import { forMessage, forNode, newSeed } from "./choices.js";
 import { button, html, keepingFocus, mount, reducedMotion, render, select } from "./dom.js";
 import { loadEngine } from "./engine.js";
 import { Events, ticks } from "./events.js";
-import { copyButton, isFirstVisit, remember } from "./links.js";
+import { copyButton, isFirstVisit, remember, withoutPunctuation } from "./links.js";
 import { Picture } from "./picture.js";
 import { Player } from "./player.js";
 
 const SPEEDS = [0.25, 0.5, 1, 2, 4];
 const SIZES = [1, 2, 3, 4, 5, 6, 7];
 
-const sharedRun = () => /^#(p\d+\..*)$/.exec(location.hash)?.[1];
+function sharedRun() {
+    const [, version, data] = /^#(p\d+\.)(.*)$/.exec(location.hash) ?? [];
+    return version && version + withoutPunctuation(data);
+}
 
 class Playground {
     events = new Events();
     opening = 0;
+    /** The last run that was put into the address. */
+    #remembered;
 
     constructor(place, engine, root) {
         const { link } = place.dataset;
@@ -65,7 +70,16 @@ class Playground {
             this.play.focus({ preventScroll: true });
             isFirstVisit && this.element.scrollIntoView({ block: "nearest" });
         }
-        addEventListener("hashchange", () => !link && sharedRun() && this.#begin(sharedRun()));
+        addEventListener("hashchange", () => !link && this.#followAddress());
+    }
+
+    #followAddress() {
+        if (sharedRun()) {
+            this.#begin(sharedRun());
+        } else if (this.#remembered) {
+            // A link to a section has replaced the run, which a reload would then lose.
+            remember(this.#remembered);
+        }
     }
 
     /** Opens the run that `link` encodes, or a new cluster if the link is missing or invalid. */
@@ -113,6 +127,7 @@ class Playground {
         // An untouched cluster leaves the address alone, because that may name a section of the page.
         const isWorthKeeping = isPlaying ? state.undo && told.length > 0 : now > this.opening || sharedRun();
         if (!this.place.dataset.link && isWorthKeeping) {
+            this.#remembered = state.link;
             remember(state.link);
         }
     }

@@ -2,7 +2,7 @@
 
 import { button, html, loadStyle, mount } from "./dom.js";
 import { loadEngine } from "./engine.js";
-import { addressOf, copyButton, remember } from "./links.js";
+import { addressOf, copyButton, remember, withoutPunctuation } from "./links.js";
 import { Replay } from "./replay.js";
 import { verdict } from "./report.js";
 import { termsTable } from "./terms.js";
@@ -27,7 +27,7 @@ class Practice {
     }
 
     #followLink() {
-        const number = location.hash.match(/^#q1\.([1-9]\d{0,8})[.,)]*$/)?.[1];
+        const number = withoutPunctuation(location.hash).match(/^#q1\.([1-9]\d{0,8})$/)?.[1];
         if (number) {
             this.#ask(Number(number));
         } else if (/^#q\d/.test(location.hash)) {

@@ -64,6 +64,14 @@ async function openAReleasedLink({ page, inFreshContext }) {
     });
 }
 
+async function openLinksThatEndASentence(visit) {
+    const cluster = await Cluster.open(visit);
+    for (const ending of ['.', ')', ',', ').']) {
+        await cluster.openLink((cluster.scripts ? WON : RELEASED) + ending);
+        await (cluster.scripts ? expectWin(cluster, ANSWERS[0]) : cluster.shows('Tick 15.5', '.clock'));
+    }
+}
+
 async function copyALink(visit) {
     const last = (it) => Cluster.open(it, it.page.locator('.live').last());
     const state = (it) => it.find(':is(.node, .message, .logs, .clock, .switch)').allTextContents();
@@ -84,6 +92,7 @@ async function copyALink(visit) {
 export const checks = () => [
     [ARCADE, LAPTOP, openHandedInLinks],
     ...[ARCADE, 'playground.html'].map((name) => [name, LAPTOP, openBadLinks]),
+    ...[ARCADE, 'playground.html'].map((name) => [name, LAPTOP, openLinksThatEndASentence]),
     ...[ARCADE, 'playground.html', 'tour/copies.html'].map((name) => [name, LAPTOP, copyALink]),
     ...['playground.html', 'index.html'].map((name) => [name, LAPTOP, openAReleasedLink]),
 ];

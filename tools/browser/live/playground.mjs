@@ -88,6 +88,25 @@ async function keepTheAddress(visit) {
     assert.notEqual(await address(), reloaded, 'the URL does not change after "New cluster"');
 }
 
+async function keepTheRunAfterAJump(visit) {
+    const { page } = visit;
+    const cluster = await Cluster.open(visit);
+    const jumpTo = async (name) => {
+        const jump = await page.evaluateHandle(() => ({ done: new Promise((done) => addEventListener('hashchange', () => done())) }));
+        await cluster.press(page.locator('main').getByRole('link', { name }));
+        await jump.evaluate((it) => it.done);
+    };
+    await jumpTo('Share a run');
+    assert.ok(page.url().endsWith('#share-a-run'), 'an untouched cluster replaces the link to a section');
+    await stepTo(cluster, 'leader');
+    const state = () => cluster.find(':is(.node, .logs, .clock)').allTextContents();
+    const before = await state();
+    await jumpTo('Keys');
+    await page.reload();
+    await Cluster.open(visit);
+    assert.deepEqual(await state(), before, 'a jump to a heading and a reload lose the run');
+}
+
 /** Two runs can have logs with the same indexes and terms, but different commands. */
 async function redrawTheLogs(visit) {
     const cluster = await Cluster.open(visit);
@@ -123,5 +142,6 @@ export const checks = ({ sampled }) => [
     ...[LAPTOP, NARROW, KEYBOARD].map((screen) => [PAGE, screen, stopTheLeader]),
     ...[NARROW, PHONE].map((screen) => [PAGE, screen, fitSevenNodes]),
     ...[useShortcuts, keepTheFocus, keepTheAddress, redrawTheLogs].map((check) => [PAGE, LAPTOP, check]),
+    [PAGE, PHONE, keepTheRunAfterAJump],
     ...sampled('run').map((name) => [name, NARROW, continueRuns]),
 ];
