@@ -38,6 +38,21 @@ async function seeAnEntryErased(visit) {
     await passUntil(practice.find('.deleted'), 'no entry is seen to go');
 }
 
+async function watchAHistory(visit) {
+    const practice = await Cluster.open(visit);
+    await practice.openLink('q1.3).');
+    await practice.press(practice.find('label', 'Yes'));
+    await practice.press('Check');
+    await practice.press('Watch it happen');
+    const winner = async () => (await practice.find('.sentence').textContent()).match(/^(n\d) wins/)?.[1] ?? '';
+    while (await practice.button('Next step').count() > 0) {
+        assert.equal(await practice.nodes('leader'), await winner(), 'a step shows another leader than its sentence');
+        await practice.press('Next step');
+    }
+    await practice.shows('wins term 2', '.sentence');
+    assert.equal(await practice.nodes('leader'), await winner(), 'the replay ends without its leader');
+}
+
 async function printAQuiz(visit) {
     const { page, requests } = visit;
     const quiz = await Cluster.open(visit);
@@ -108,6 +123,7 @@ async function fitALaptop(visit) {
 export const checks = () => [
     ['practice.html', NARROW, loseAnElection],
     ['practice.html', moving(KEYBOARD), seeAnEntryErased],
+    ['practice.html', NARROW, watchAHistory],
     ['practice.html', LAPTOP, fitALaptop],
     ['teaching/quiz.html', NARROW, warnOfAFragilePhrase],
     ['teaching/quiz.html', { ...LAPTOP, isFile: true }, printAQuiz],

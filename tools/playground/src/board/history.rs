@@ -5,8 +5,9 @@ use super::{Board, MOST_MOVES};
 use crate::problems::Term;
 
 impl Board {
-    /// Returns the moves of each term. Fails if the engine does not go along with the plan.
-    pub(crate) fn act_out(&self, history: &[Term]) -> Result<Vec<Vec<String>>, String> {
+    /// Returns two lists of moves for each term: the leader's work, and its crash and restart.
+    /// Fails if the engine does not go along with the plan.
+    pub(crate) fn act_out(&self, history: &[Term]) -> Result<Vec<[Vec<String>; 2]>, String> {
         let mut cluster = Cluster::new(self, None);
         history
             .iter()
@@ -15,7 +16,10 @@ impl Board {
     }
 }
 
-fn act_out(cluster: &mut Cluster, Term { leader, logs }: &Term) -> Result<Vec<String>, String> {
+fn act_out(
+    cluster: &mut Cluster,
+    Term { leader, logs }: &Term,
+) -> Result<[Vec<String>; 2], String> {
     let mut moves = Vec::new();
     let mut make = |text: String| {
         cluster.make(&text.parse()?)?;
@@ -45,5 +49,6 @@ fn act_out(cluster: &mut Cluster, Term { leader, logs }: &Term) -> Result<Vec<St
     }
     make(format!("crash {id}"))?;
     make(format!("restart {id}"))?;
-    Ok(moves)
+    let restart = moves.split_off(moves.len() - 2);
+    Ok([moves, restart])
 }

@@ -24,7 +24,13 @@ pub(super) fn replays(problem: &Problem) -> Result<Vec<Replay>, String> {
     };
     let terms = board.act_out(history)?;
     if problem.kind == Kind::Possible {
-        let scenes = narrate(history).into_iter().zip(terms).collect();
+        let mut scenes = Vec::new();
+        for ((term, sentence), [work, restart]) in history.iter().zip(narrate(history)).zip(terms) {
+            let crash = format!("n{} crashes and restarts.", term.leader + 1);
+            scenes.extend([(sentence, work), (crash, restart)]);
+        }
+        // The logs are complete, so the last leader can stay.
+        scenes.pop();
         let label = "Watch it happen".to_owned();
         return Ok(Vec::from_iter((!history.is_empty()).then_some(Replay {
             label,
@@ -32,7 +38,7 @@ pub(super) fn replays(problem: &Problem) -> Result<Vec<Replay>, String> {
             scenes,
         })));
     }
-    board.setup = terms.concat();
+    board.setup = terms.concat().concat();
     let election = |node: usize| {
         let (id, voters) = (node + 1, logs.voters(node));
         let result = if voters.len() >= logs.majority() {

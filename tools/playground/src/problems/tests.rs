@@ -129,6 +129,28 @@ fn the_engine_plays_what_the_key_says() {
 }
 
 #[test]
+fn each_scene_of_a_history_ends_with_the_leader_that_it_names() {
+    for problem in problems(30).filter(|it| it.answer == "Yes") {
+        let replay = replay::replays(&problem).unwrap().remove(0);
+        let (mut made, mut leaders) = (Vec::new(), Vec::new());
+        for (sentence, moves) in replay.scenes {
+            let has_restart = moves.iter().any(|it| it.starts_with("restart"));
+            assert_eq!(has_restart, sentence.contains("restarts"), "{sentence}");
+            made.extend(moves);
+            let end = replay.board.play(&made, None).unwrap().frames.pop();
+            let nodes = end.unwrap().nodes.into_iter();
+            leaders = nodes.filter(|it| it.role == "leader").collect();
+            let is_named = |it: &sim::NodeView| {
+                sentence.starts_with(&format!("n{} wins term {}", it.id, it.term))
+            };
+            assert!(leaders.iter().all(is_named), "{sentence}");
+            assert_eq!(leaders.len(), usize::from(!has_restart), "{sentence}");
+        }
+        assert_eq!(leaders.len(), 1, "{problem:?}");
+    }
+}
+
+#[test]
 fn no_constant_answer_or_misconception_scores_above_60_percent() {
     let sheets = Quiz::new("scores", 500).unwrap().sheets;
     let sheets: Vec<_> = sheets.into_iter().flatten().collect();
