@@ -86,10 +86,19 @@ export class Board {
 
     reveal() {
         this.element.scrollIntoView({ block: "nearest" });
+        this.revealReport();
+    }
+
+    /** A board can be taller than a phone's screen. The report comes into view if the picture still fits above it. */
+    revealReport() {
+        if (this.report.getBoundingClientRect().bottom - this.picture.stage.getBoundingClientRect().top <= innerHeight) {
+            this.report.scrollIntoView({ block: "nearest" });
+        }
     }
 
     announce(...words) {
         this.report.prepend(verdict(...words));
+        this.report.scrollIntoView({ block: "nearest" });
     }
 
     /** Changes the game without an animation. `change` returns an error, if there is one. */
@@ -97,6 +106,7 @@ export class Board {
         const error = change();
         this.finish();
         remember(this.game.fragment);
+        this.revealReport();
         if (error) {
             this.announce("bad", error);
         }
@@ -118,8 +128,18 @@ export class Board {
     animate(move, before) {
         this.#frame = -1;
         keepingFocus(this.element, () => this.showControls(false));
+        this.revealReport();
         const { frames } = this.game.result;
-        animate([...phasesOf(this.picture, { move, before, frames }, (it) => this.show(frames.indexOf(it)))], this.animation.signal);
+        animate([...phasesOf(this.picture, { move, before, frames }, (it) => this.#showGrowing(frames.indexOf(it)))], this.animation.signal);
+    }
+
+    /** Shows a frame. A longer report stays on the screen, unless the reader has scrolled away from it. */
+    #showGrowing(at) {
+        const { top, bottom } = this.report.getBoundingClientRect();
+        this.show(at);
+        if (top >= 0 && bottom <= innerHeight) {
+            this.revealReport();
+        }
     }
 
     make(move) {

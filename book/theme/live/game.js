@@ -37,6 +37,10 @@ export class Game {
         return !this.isRuleOn && this.result.violation?.[0] === this.flaw.breaks;
     }
 
+    get isOwnWin() {
+        return this.isWon && this.isOwn && !this.isGuided;
+    }
+
     #ask(moves, flaw) {
         return this.engine({ play: { board: this.script.board, moves, flaw }, hides: this.hides });
     }

@@ -135,6 +135,7 @@ class Playground {
     refuse(sentence) {
         this.refusal = sentence;
         this.events.notify(sentence);
+        this.events.element.scrollIntoView({ block: "nearest" });
     }
 }
 

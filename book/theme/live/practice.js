@@ -41,6 +41,8 @@ class Practice {
         remember(`q1.${this.number}`);
         this.#title.focus({ preventScroll: true });
         this.element.scrollIntoView({ block: "nearest" });
+        // A problem can be taller than a phone's screen.
+        this.#title.parentNode.scrollIntoView({ block: "nearest" });
     }
 
     #ask(number) {

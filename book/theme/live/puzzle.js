@@ -70,6 +70,8 @@ class Puzzle extends Board {
         this.finish();
         this.jump(() => this.choose(script, resumed));
         this.reveal();
+        // If the screen cannot hold both, a puzzle's goal comes before its report.
+        this.task.parentNode.scrollIntoView({ block: "nearest" });
     }
 
     /** Undo forgets the reader's own last move, but only steps back in a solution or a replay. */
@@ -131,12 +133,12 @@ class Puzzle extends Board {
 
     showControls(isLast) {
         super.showControls();
-        const { position, moves, frame, script, isWon, isOwn, isRuleOn, isGuided, contrast } = this.game;
+        const { position, moves, frame, script, isWon, isOwnWin, isRuleOn, isGuided, contrast } = this.game;
         const { replay, next, deliver, undo, heal, hint, onward } = this.buttons;
         const isReplay = Boolean(isRuleOn && contrast);
         const isOver = Boolean(frame.harm) && isLast;
         const isManual = script.board.stepwise || this.slow.checked;
-        if (isWon && isOwn && !isGuided) {
+        if (isOwnWin) {
             keepSolution(script, this.game.fragment);
         }
         this.#showHead(this.game);
@@ -162,13 +164,21 @@ class Puzzle extends Board {
         Object.assign(this.timeline, { max: moves.length, value: position, disabled: moves.length === 0 });
     }
 
+    /** Says why a win leaves the puzzle unsolved in the score, if it does. */
+    #whyUncounted() {
+        const { script, isWon, isOwnWin, isGuided } = this.game;
+        const cause = isGuided ? "Following the solution" : "Opening a link";
+        return isWon && !isOwnWin && !solutionOf(script)
+            && html("p", "uncounted", `${cause} does not count as your win. Press "Start over", then make the moves yourself.`);
+    }
+
     describe(at, isLast) {
         const { game } = this;
         const { script, position, contrast, isRuleOn } = game;
         const decisive = isLast && position === contrast?.position && contrast[isRuleOn ? "on" : "off"];
         const isCoached = isLast && !isRuleOn && game.moves.every((move, index) => move === game.steps[index]) && !game.isGuided;
         const advice = isCoached && script.puzzle.coaching[position];
-        const end = isLast && conclusion(game);
+        const end = isLast && conclusion(game, this.#whyUncounted());
         return {
             marks: (game.result.frames[at].harm || decisive)?.marks,
             parts: end ? [end] : [advice && html("p", "advice", advice), ...narration(game, at)],

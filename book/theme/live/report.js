@@ -7,12 +7,12 @@ const paragraph = (heading, text, look = "") => html("p", look, html("b", {}, he
 export const verdict = (tone, heading, ...parts) => html("div", `verdict ${tone}`, html("b", {}, heading),
     ...parts.map((part) => (typeof part === "string" ? html("p", {}, part) : part)));
 
-/** Returns the boxed conclusion about the game's position, if there is one. */
-export function conclusion(game) {
+/** Returns the boxed conclusion about the game's position, if there is one. `remark` goes below a broken promise. */
+export function conclusion(game, remark) {
     const { position, contrast, result: { violation } } = game;
     if (violation) {
         const [tone, heading] = game.isWon && game.script.puzzle ? ["won", `Solved in ${position} moves!`] : ["bad", "The run ends here."];
-        return verdict(tone, heading, game.frame.harm.text);
+        return verdict(tone, heading, game.frame.harm.text, remark);
     }
     if (game.isRuleOn && position === contrast?.position) {
         return verdict("contrast", `The rule changes move ${position}.`, paragraph("Rule off:", contrast.off.text),

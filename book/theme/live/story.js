@@ -186,6 +186,9 @@ class Story extends Board {
         animate(phases, this.animation.signal, LONGEST_STEP, (part) => this.report.style.setProperty("--played", `${part * 100}%`));
     }
 
+    /** The stage is pinned. In a low window, scrolling it to its report would hide the way back to the story. */
+    revealReport() {}
+
     #warning() {
         return !this.game.isRuleOn && html("b", "off", "Not yet Raft: ");
     }

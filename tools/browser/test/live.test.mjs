@@ -36,7 +36,7 @@ const PLANTED = [
         'readTheStory', 'is off the screen'],
     ['a stage that differs from its still picture', 'story.js', 'this.game.play(moves)', 'this.game.play(moves.slice(1))',
         'readTheStory', 'differs from the stage'],
-    ['a solution that a replay overwrites', 'puzzle.js', 'isWon && isOwn && !isGuided', 'isOwn && contrast',
+    ['a solution that a replay overwrites', 'puzzle.js', 'if (isOwnWin)', 'if (this.game.isOwn && contrast)',
         'solveAll', 'Expected values'],
     ['a page that jumps', 'dom.js', 'tabindex: -1', '$&, style: "min-height: 2000px"',
         'keepTheHeight', "changes the page's height"],
