@@ -2,8 +2,8 @@
 
 import assert from 'node:assert/strict';
 import { Cluster } from './cluster.mjs';
-import { checkLegibility, checkTogether } from './legibility.mjs';
-import { KEYBOARD, NARROW, SHORT } from './screens.mjs';
+import { checkInView, checkLegibility, checkTogether } from './legibility.mjs';
+import { KEYBOARD, NARROW, NARROWEST, SHORT } from './screens.mjs';
 
 async function watch(board) {
     const [{ title, steps, puzzle }] = board.scripts;
@@ -15,6 +15,7 @@ async function watch(board) {
         reports[at]?.includes(at < steps.length - 1 ? why : 'Solved in'),
         `"${title}" does not show the step "${move}"`,
     ));
+    await board.shows('Following the solution does not count');
     await board.press('Replay with the rule on');
     await board.shows(puzzle.on);
 }
@@ -37,6 +38,7 @@ async function solveInAFile(visit) {
     await board.press('Start over');
     await board.make(...board.scripts[0].steps.map(([move]) => move));
     await board.shows('Solved in');
+    assert.equal(await board.find('.uncounted').count(), 0, 'a win after "Start over" does not count');
 }
 
 async function fitAPhone(visit) {
@@ -47,8 +49,21 @@ async function fitAPhone(visit) {
     }
 }
 
+async function seeMenusAndRefusals(visit) {
+    const cluster = await Cluster.open(visit);
+    await visit.page.getByLabel('Nodes').selectOption('5');
+    for (const id of [1, 2, 3, 4, 5]) {
+        await cluster.pressNode(id);
+        await checkInView(visit, cluster.find('.menu'), `after a press on n${id}`);
+        await visit.page.keyboard.press('Escape');
+    }
+    await cluster.pressAtTheEdge('Write');
+    await checkInView(visit, cluster.find('.verdict', 'no leader'), 'after "Write"');
+}
+
 export const checks = ({ sampled }) => [
     ...sampled('puzzle').map((name) => [name, NARROW, watchAndPrint]),
     ...sampled('run|playground|demo').map((name) => [name, SHORT, fitAPhone]),
+    ['playground.html', NARROWEST, seeMenusAndRefusals],
     ['tour/copies.html', { ...KEYBOARD, isFile: true }, solveInAFile],
 ];

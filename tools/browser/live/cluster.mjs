@@ -76,6 +76,16 @@ export class Cluster {
         }
     }
 
+    /** Presses a button at the bottom of the screen, where nothing below it is in view. Returns its text. */
+    pressAtTheEdge(label) {
+        return this.button(label).evaluate((it) => {
+            const text = it.textContent;
+            it.scrollIntoView({ block: 'end', behavior: 'instant' });
+            it.click();
+            return text;
+        });
+    }
+
     choose = (label) => this.press(this.find('[role=menuitem]:visible', label));
 
     pressNode(id) {

@@ -39,6 +39,43 @@ export async function checkTogether({ tell }, { place }, when) {
     (await place.evaluate(hiddenParts)).forEach((fault) => tell(`${when}, ${fault}`));
 }
 
+/** Runs in the page. Returns what keeps a reader from seeing all of each element. */
+function obstructions(elements) {
+    return elements.filter((it) => it.checkVisibility()).flatMap((it) => {
+        const { top, bottom, left, right } = it.getBoundingClientRect();
+        const name = `"${it.innerText.replace(/\s+/g, ' ').slice(0, 40)}"`;
+        if (top < -1 || left < -1 || bottom > innerHeight + 1 || right > innerWidth + 1) {
+            return `${name} is off the screen`;
+        }
+        const isWhole = [top + 3, bottom - 3].every((y) => it.contains(document.elementFromPoint((left + right) / 2, y)));
+        return isWhole ? [] : `${name} is cut off or covered`;
+    });
+}
+
+/** Checks that a locator finds something, and that all of it can be seen without scrolling. */
+export async function checkInView({ tell }, locator, when) {
+    const faults = await locator.count() > 0 ? await locator.evaluateAll(obstructions) : [`${locator} is missing`];
+    faults.forEach((fault) => tell(`${when}, ${fault}`));
+}
+
+/** Runs in the page. Returns the labels of a picture that leave the screen sideways, or lie on a log's entry. */
+function spoiltLabels(place) {
+    const entries = [...place.querySelectorAll('.entry')].map((it) => it.getBoundingClientRect());
+    return [...place.querySelectorAll('.disc :is(.name, .value, .chip, .note), .bubble, .aside')].flatMap((it) => {
+        const { top, bottom, left, right } = it.getBoundingClientRect();
+        const overlaps = (box) => Math.min(right - box.left, box.right - left, bottom - box.top, box.bottom - top) > 2;
+        if (left < -1 || right > innerWidth + 1) {
+            return `the label "${it.textContent}" is cut off`;
+        }
+        return it.closest('.disc') && left > it.closest('.disc').getBoundingClientRect().right && entries.some(overlaps)
+            ? `the label "${it.textContent}" covers an entry` : [];
+    });
+}
+
+export async function checkLabels({ tell }, { place }, when) {
+    (await place.evaluate(spoiltLabels)).forEach((fault) => tell(`${when}, ${fault}`));
+}
+
 export async function checkSizes({ page, screen, tell }) {
     (await page.evaluate(partsOutside)).forEach(tell);
     if (screen.input === 'touch') {

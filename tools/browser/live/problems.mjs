@@ -3,8 +3,8 @@
 import assert from 'node:assert/strict';
 import { passUntil } from './clock.mjs';
 import { Cluster } from './cluster.mjs';
-import { checkLegibility } from './legibility.mjs';
-import { KEYBOARD, LAPTOP, NARROW, moving } from './screens.mjs';
+import { checkInView, checkLegibility } from './legibility.mjs';
+import { KEYBOARD, LAPTOP, NARROW, SHORTEST, moving } from './screens.mjs';
 
 async function loseAnElection(visit) {
     const practice = await Cluster.open(visit);
@@ -120,10 +120,21 @@ async function fitALaptop(visit) {
     }
 }
 
+async function goOnFromALongAnswer(visit) {
+    const practice = await Cluster.open(visit);
+    await practice.openLink('q1.5');
+    await practice.press(practice.find('label').first());
+    await practice.pressAtTheEdge('Check');
+    await checkInView(visit, practice.find('.verdict'), 'after "Check"');
+    await practice.pressAtTheEdge('Next problem');
+    await checkInView(visit, practice.find(':is(.title, .terms)'), 'after "Next problem"');
+}
+
 export const checks = () => [
     ['practice.html', NARROW, loseAnElection],
     ['practice.html', moving(KEYBOARD), seeAnEntryErased],
     ['practice.html', NARROW, watchAHistory],
+    ['practice.html', SHORTEST, goOnFromALongAnswer],
     ['practice.html', LAPTOP, fitALaptop],
     ['teaching/quiz.html', NARROW, warnOfAFragilePhrase],
     ['teaching/quiz.html', { ...LAPTOP, isFile: true }, printAQuiz],

@@ -4,8 +4,10 @@ import assert from 'node:assert/strict';
 import { ANSWERS, ARCADE, DETOURS } from './answers.mjs';
 import { pass } from './clock.mjs';
 import { Cluster } from './cluster.mjs';
-import { checkLegibility, checkSizes, checkTogether } from './legibility.mjs';
-import { KEYBOARD, LAPTOP, moving, SHORT } from './screens.mjs';
+import { checkInView, checkLabels, checkLegibility, checkSizes, checkTogether } from './legibility.mjs';
+import { KEYBOARD, LAPTOP, moving, NARROWEST, SHORT, SHORTEST } from './screens.mjs';
+
+const NEXT_MOVE = 'Next \\(.*';
 
 const pick = (board, puzzle) => board.press(board.find('.score button').nth(puzzle - 1));
 
@@ -100,6 +102,53 @@ async function keepTheScore(visit) {
     assert.ok((await copiedSolution(board)).endsWith(ANSWERS[1].link), 'a reload loses the winning moves');
 }
 
+async function earnAWin(visit) {
+    const board = await Cluster.open(visit);
+    const solve = (at) => board.make(...board.scripts[at].steps.map(([move]) => move));
+    const shortcuts = [
+        ['Following the solution', () => board.press('Solution').then(() => solve(0))],
+        ['Opening a link', () => board.openLink(ANSWERS[1].link)],
+    ];
+    for (const [at, [cause, take]] of shortcuts.entries()) {
+        await take();
+        await board.shows(`${at} of ${ANSWERS.length} solved`, '.score');
+        await board.shows(`${cause} does not count as your win. Press "Start over"`, '.won');
+        await checkInView(visit, board.find('.won').or(board.button('Start over')), `after "${cause}"`);
+        await board.press('Start over');
+        await solve(at);
+        await board.shows(`${at + 1} of ${ANSWERS.length} solved`, '.score');
+        assert.equal(await board.find('.uncounted').count(), 0, 'a win that counts says that it does not');
+    }
+    await visit.page.reload();
+    await (await Cluster.open(visit)).shows('Solved in');
+    assert.equal(await board.find('.uncounted').count(), 0, 'a reload disowns a win');
+}
+
+async function seeWhatButtonsReveal(visit) {
+    const board = await Cluster.open(visit);
+    // Texts are longest on the narrowest screen. Otherwise, the first three puzzles have every layout.
+    for (const { title, steps, puzzle } of board.scripts.slice(0, visit.screen === NARROWEST ? undefined : 3)) {
+        for (const label of [...puzzle.hints.map(() => 'Hint'), 'Solution', ...steps.map(() => NEXT_MOVE), 'Replay with the rule on']) {
+            const when = `after "${await board.pressAtTheEdge(label)}" in "${title}"`;
+            await checkInView(visit, board.find('.report > :first-child'), when);
+            await checkLabels(visit, board, when);
+        }
+        await board.pressAtTheEdge('Next puzzle');
+        await checkInView(visit, board.find('.task'), `after "Next puzzle" in "${title}"`);
+    }
+}
+
+/** The verdict comes at the end of an animation, and needs more room than the narration. */
+async function seeALateVerdict(visit) {
+    const board = await Cluster.open(visit);
+    await board.press('Solution');
+    for (const _ of board.scripts[0].steps) {
+        await board.pressAtTheEdge(NEXT_MOVE);
+    }
+    await pass(visit.page, 20_000);
+    await checkInView(visit, board.find('.won'), 'after the last move');
+}
+
 async function animateAReplay(visit) {
     const board = await Cluster.open(visit);
     await board.make(...board.scripts[0].steps.map(([move]) => move));
@@ -117,5 +166,8 @@ export const checks = () => [
     [ARCADE, KEYBOARD, solveAll],
     [ARCADE, LAPTOP, takeDetours],
     [ARCADE, LAPTOP, keepTheScore],
+    [ARCADE, SHORTEST, earnAWin],
+    ...[SHORTEST, NARROWEST].map((screen) => [ARCADE, screen, seeWhatButtonsReveal]),
+    [ARCADE, moving(NARROWEST), seeALateVerdict],
     [ARCADE, moving(LAPTOP), animateAReplay],
 ];

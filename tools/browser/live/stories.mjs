@@ -4,10 +4,12 @@ import assert from 'node:assert/strict';
 import { ANSWERS } from './answers.mjs';
 import { pass, passUntil } from './clock.mjs';
 import { Cluster } from './cluster.mjs';
-import { checkLegibility, checkSizes, checkTogether } from './legibility.mjs';
-import { KEYBOARD, LAPTOP, moving, PHONE, SHORT } from './screens.mjs';
+import { checkInView, checkLabels, checkLegibility, checkSizes, checkTogether } from './legibility.mjs';
+import { KEYBOARD, LAPTOP, moving, NARROWEST, PHONE, SHORT, SHORTEST } from './screens.mjs';
 
 const LOG = 'tour/log.html';
+/** Its five nodes need the most room. */
+const SAFETY = 'tour/safety.html';
 const SMALL = { ...PHONE, width: 360, height: 640 };
 const LANDSCAPE = { ...PHONE, width: 667, height: 375 };
 
@@ -73,6 +75,7 @@ async function readTheStory(visit) {
         assert.ok(await scrollTo(page, at), `${when}, the stage covers its passage`);
         await story.shows(says, '.sentence');
         await checkTogether(visit, story, when);
+        await checkLabels(visit, story, when);
         const still = (await page.locator('.passage svg').nth(at).getAttribute('aria-label')).split(/\.(?: |$)/);
         for (const [name, log] of await story.place.evaluate(nodesOnStage)) {
             const drawn = still.find((it) => it.startsWith(name));
@@ -183,6 +186,16 @@ async function takeOver(visit) {
     assert.match(page.url(), /crash-2\.2$/, 'the address loses the moves');
 }
 
+async function findTheWayBack(visit) {
+    const story = await openStory(visit);
+    await scrollTo(visit.page, 0);
+    await story.make('crash 1');
+    await checkInView(visit, story.button('Back to the story'), 'after a move');
+    if (visit.screen !== LANDSCAPE) {
+        await checkTogether(visit, story, 'after a move');
+    }
+}
+
 async function scrollDuringAnAnimation(visit) {
     const story = await openStory(visit);
     for (const at of [1, 2, 3, 8]) {
@@ -214,6 +227,8 @@ export const checks = ({ sampled }) => [
     ...PLAYED.map(([name]) => [`tour/${name}.html`, moving(SHORT), watchAStep]),
     ['tour/commit.html', moving(SHORT), takeOverMidStep],
     [LOG, LANDSCAPE, readTheStory],
+    [SAFETY, NARROWEST, readTheStory],
+    ...[SHORTEST, NARROWEST, LANDSCAPE].map((screen) => [SAFETY, screen, findTheWayBack]),
     [LOG, SHORT, takeOver],
     [LOG, { ...KEYBOARD, isFile: true }, takeOver],
     [LOG, moving(LAPTOP), scrollDuringAnAnimation],
