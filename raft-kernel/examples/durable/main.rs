@@ -2,7 +2,6 @@
 //!
 //! The crate's documentation has the commands, and explains the duties D1 to D27.
 
-// ANCHOR: program
 use std::collections::{BTreeMap, VecDeque};
 use std::fs::{self, File};
 use std::hash::{BuildHasher, RandomState};
@@ -37,6 +36,7 @@ struct Node {
 }
 
 impl Node {
+    // ANCHOR: turn
     /// Passes one input to the engine. Then persists, sends and applies, in that order (D7).
     fn turn(&mut self, input: Input, network: &mut VecDeque<Message>) -> Result {
         let result = match input {
@@ -77,7 +77,9 @@ impl Node {
         }
         Ok(())
     }
+    // ANCHOR_END: turn
 
+    // ANCHOR: apply
     /// D10: the new state depends only on the old one and the entry.
     fn apply(&mut self, entry: &Entry) -> Result {
         match &entry.payload {
@@ -99,7 +101,9 @@ impl Node {
         }
         Ok(())
     }
+    // ANCHOR_END: apply
 
+    // ANCHOR: open
     fn open(id: NodeId, path: PathBuf) -> Result<Node> {
         let lock = File::create(path.with_extension("lock"))?;
         lock.try_lock()?; // D1
@@ -136,12 +140,14 @@ impl Node {
             applied: 0,
         })
     }
+    // ANCHOR_END: open
 }
 
 fn header(id: NodeId) -> Vec<u8> {
     format!("node {id}, founders {FOUNDERS:?}\n").into_bytes()
 }
 
+// ANCHOR: files
 fn remember(storage: &MemoryStorage, (entries, hard_state): &Record) -> Result {
     storage.append(entries)?; // D9: this replaces the old tail.
     if let Some(hard_state) = hard_state {
@@ -178,6 +184,7 @@ fn sync_parent(path: &Path) -> Result {
     }
     Ok(())
 }
+// ANCHOR_END: files
 
 /// D2: founds the cluster. On separate machines, create only each machine's own file.
 /// D1: never create a lost file again.
@@ -226,7 +233,7 @@ fn main() -> Result {
         _ => Err("usage: durable init|run DIRECTORY".into()),
     }
 }
-// ANCHOR_END: program
 
+// A copy of this file needs no more than the lines above.
 #[cfg(test)]
 mod tests;
