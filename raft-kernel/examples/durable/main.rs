@@ -5,17 +5,17 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::fs::{self, File};
 use std::hash::{BuildHasher, RandomState};
-use std::io::Write;
+use std::io::{Seek, Write};
 use std::path::{Path, PathBuf};
 
 use raft_kernel::{Config, Entry, Error, HardState, Index, MemoryStorage, Message, NodeId};
-use raft_kernel::{Payload, Proposed, RawNode, Role, Storage, Term};
+use raft_kernel::{Payload, Proposed, RawNode, Role, Term};
 
 /// D13: every error that is returned ends the process.
 type Result<T = ()> = std::result::Result<T, Box<dyn std::error::Error>>;
-/// A file has a header, and then a line with a checksum and a record for each write.
+/// One write, with its position in the file. Each has a line after the file's header.
 /// Without snapshots, both the file and the `MemoryStorage` grow for ever.
-type Record = (Vec<Entry>, Option<HardState>);
+type Record = (u64, Vec<Entry>, Option<HardState>);
 
 const FOUNDERS: [NodeId; 3] = [1, 2, 3];
 
@@ -51,8 +51,7 @@ impl Node {
         match result {
             Err(error @ Error::LostEntries { .. }) => {
                 fs::rename(&self.path, self.path.with_extension("lost"))?; // D14: no restart.
-                sync_parent(&self.path)?;
-                return Err(error.into());
+                return sync_parent(&self.path).and(Err(error.into()));
             }
             Err(error) if error.is_fatal() => return Err(error.into()),
             Err(error) => eprintln!("{error}"), // D11
@@ -63,8 +62,9 @@ impl Node {
             if ready.append.snapshot.is_some() {
                 return Err("this loop cannot install a snapshot".into());
             }
-            let record = (ready.append.entries.to_vec(), ready.append.hard_state);
-            if !record.0.is_empty() || record.1.is_some() {
+            let (entries, hard_state) = (ready.append.entries.to_vec(), ready.append.hard_state);
+            if !entries.is_empty() || hard_state.is_some() {
+                let record = (self.file.stream_position()?, entries, hard_state);
                 self.file.write_all(&line(&serde_json::to_vec(&record)?))?; // D8
                 self.file.sync_data()?; // D3, D23: even without `must_sync`.
                 remember(self.raft.storage(), &record)?;
@@ -108,19 +108,17 @@ impl Node {
         let lock = File::create(path.with_extension("lock"))?;
         lock.try_lock()?; // D1
         let bytes = fs::read(&path)?; // D1, D2: without its own file, a node stays off.
-        let mut lines = bytes.split_inclusive(|byte| *byte == b'\n');
         let (storage, mut kept) = (MemoryStorage::new(), header(id));
-        if lines.next() != Some(&kept) {
-            return Err("the file is not this node's".into());
-        }
-        for json in lines.by_ref().map_while(checked) {
-            remember(&storage, &serde_json::from_slice(json)?)?;
+        let records = bytes.strip_prefix(&kept[..]).ok_or("not its own file")?;
+        for json in records.split(|byte| *byte == b'\n').filter_map(checked) {
+            let record: Record = serde_json::from_slice(json)?;
+            // D3, D14: a crash tears only the last record. So none can follow a gap,
+            // and `CommitBeyondLog` cannot occur.
+            if record.0 != kept.len() as u64 {
+                return Err("a synced record is lost".into());
+            }
+            remember(&storage, &record)?;
             kept.extend(line(json));
-        }
-        // D3, D14: a crash tears only the last record, and leaves no commit beyond the log.
-        let commit = storage.initial_state()?.hard_state.commit;
-        if lines.any(|later| checked(later).is_some()) || commit > storage.last_index()? {
-            return Err("a synced record is lost".into());
         }
         let file = replace(&path, &kept)?; // D3, D4
         let mut config = Config::new(id); // D5: `applied` is 0, so the log is applied again.
@@ -148,7 +146,7 @@ fn header(id: NodeId) -> Vec<u8> {
 }
 
 // ANCHOR: files
-fn remember(storage: &MemoryStorage, (entries, hard_state): &Record) -> Result {
+fn remember(storage: &MemoryStorage, (_, entries, hard_state): &Record) -> Result {
     storage.append(entries)?; // D9: this replaces the old tail.
     if let Some(hard_state) = hard_state {
         storage.set_hard_state(*hard_state);
@@ -156,15 +154,16 @@ fn remember(storage: &MemoryStorage, (entries, hard_state): &Record) -> Result {
     Ok(())
 }
 
+/// Has a newline at each end, so that damage to one cannot join two records.
 fn line(json: &[u8]) -> Vec<u8> {
-    let checksum = format!("{:08x} ", crc32fast::hash(json));
+    let checksum = format!("\n{:08x} ", crc32fast::hash(json));
     [checksum.as_bytes(), json, b"\n"].concat()
 }
 
 /// Returns a line's JSON, unless the line is damaged.
 fn checked(stored: &[u8]) -> Option<&[u8]> {
-    let json = stored.get(9..)?.strip_suffix(b"\n")?;
-    (line(json) == stored).then_some(json)
+    let json = stored.get(9..)?;
+    (line(json).trim_ascii() == stored).then_some(json)
 }
 
 /// Replaces a file atomically and durably.
@@ -234,6 +233,6 @@ fn main() -> Result {
     }
 }
 
-// A copy of this file needs no more than the lines above.
+// Leave this out of a copy.
 #[cfg(test)]
 mod tests;

@@ -17,15 +17,15 @@ fn sums(console: &Console) -> Vec<u64> {
     sums.map(|it| it.1.parse().unwrap()).collect()
 }
 
-fn record(index: u64) -> Vec<u8> {
+fn record(position: usize) -> Vec<u8> {
     let payload = Payload::Command(1000_u64.to_le_bytes().to_vec().into());
-    let term = 99;
+    let (term, index) = (99, 1);
     let entry = Entry {
         term,
         index,
         payload,
     };
-    let record: Record = (vec![entry], None);
+    let record: Record = (position as u64, vec![entry], None);
     line(&serde_json::to_vec(&record).unwrap())
 }
 
@@ -51,10 +51,9 @@ fn the_sum_survives_kills_and_torn_records() {
         return run(dir.as_ref()).unwrap();
     }
     let dir = founded();
-    // Any part of this would replace the whole log.
-    let whole = record(1);
+    let whole = record(0);
     let with_hole = [&whole[..20], &[0], &whole[21..]].concat();
-    let torn = [&whole[..3], &whole[..whole.len() - 1], &with_hole, &[0; 64]];
+    let torn = [&whole[..3], &whole[..whole.len() - 2], &with_hole, &[0; 64]];
     let mut acknowledged = 0;
     for round in 0..3 {
         for (id, end) in FOUNDERS.iter().zip(torn.iter().cycle().skip(round)) {
@@ -85,7 +84,7 @@ fn a_node_starts_only_once_and_only_from_its_own_file() {
     let dir = founded();
     let [one, two, three] = FOUNDERS.map(|id| dir.path().join(format!("{id}.log")));
     assert!(init(dir.path()).is_err());
-    assert!(refusal(2, &one).contains("not this node's"));
+    assert!(refusal(2, &one).contains("not its own"));
     let _running = Node::open(2, two.clone()).unwrap();
     assert!(refusal(2, &two).contains("lock"));
     fs::remove_file(&three).unwrap();
@@ -96,10 +95,14 @@ fn a_node_starts_only_once_and_only_from_its_own_file() {
 fn a_lost_record_stops_the_node_and_nothing_is_erased() {
     let dir = founded();
     let path = dir.path().join("1.log");
-    let mut damaged = [record(1), record(2)].concat();
-    damaged[20] ^= 0x80;
-    let commit = line(br#"[[], {"term": 1, "vote": null, "commit": 5}]"#);
-    for records in [damaged, commit] {
+    let first = record(header(1).len());
+    let second = record(header(1).len() + first.len());
+    let damaged = (0..first.len()).map(|at| {
+        let mut records = [&first[..], &second].concat();
+        records[at] ^= 0x80;
+        records
+    });
+    for records in damaged.chain([second.clone()]) {
         let bytes = [header(1), records].concat();
         fs::write(&path, &bytes).unwrap();
         assert!(refusal(1, &path).contains("lost"));

@@ -3,7 +3,6 @@
 mod file;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::num::NonZeroU64;
 
 use unicode_normalization::UnicodeNormalization as _;
 
@@ -32,13 +31,6 @@ impl Group {
 
     fn has_files(&self, students: &[Student<'_>]) -> bool {
         self.all().iter().any(|it| students[*it].is_present())
-    }
-
-    /// Whether these may be Moodle's students without a group, whose folder has no group's number.
-    fn may_work_apart(&self, students: &[Student<'_>]) -> bool {
-        let has_no_number = |it: &Student<'_>| it.platform_id.parse::<NonZeroU64>().is_err();
-        (self.own.iter().map(|it| &students[*it]))
-            .all(|it| it.platform.is_some() && has_no_number(it))
     }
 
     /// Lets mailed work take the place of the group's draft. A draft does not show who works
@@ -125,10 +117,9 @@ pub(super) fn assign_file(
 ) -> Result<(), String> {
     let mut seen = BTreeSet::new();
     for (number, group) in (worksheet.len()..).zip(file::read(file, list, students)?) {
+        // A group without a submission may be Moodle's default, whose members work apart.
         let is_at_odds = |it: &&Group| {
-            let may_split =
-                it.own.is_empty() || it.may_work_apart(students) && group.has_files(students);
-            let is_part = may_split && group.members.is_subset(&it.members);
+            let is_part = it.own.is_empty() && group.members.is_subset(&it.members);
             it.members != group.members && !is_part && !it.all().is_disjoint(&group.all())
         };
         if let Some(Group { label, .. }) = worksheet.iter().find(is_at_odds) {
@@ -152,25 +143,20 @@ pub(super) fn assign_file(
     Ok(())
 }
 
-/// Numbers Moodle's groups that have a submission. Where the members may work apart, mailed work
-/// is a problem, unless the teacher's file has said whose it is.
+/// Numbers Moodle's groups that have a submission. The other names may stand for "no group", so
+/// this returns a problem for mailed work from one of their members.
 pub(super) fn assign_worksheet(worksheet: &[Group], students: &mut [Student<'_>]) -> Vec<String> {
     let mut problems = Vec::new();
     for (number, group) in worksheet.iter().enumerate() {
-        let in_file: BTreeSet<_> = group.members.iter().map(|it| students[*it].group).collect();
-        let is_one_row = in_file.len() == 1 && !in_file.contains(&None);
-        let is_team = !group.may_work_apart(students) || is_one_row || group.members.len() == 1;
         for place in group.all() {
             let student = &mut students[place];
-            let has_mail =
-                !group.own.contains(&place) && (student.is_present() || student.group.is_some());
-            if !group.own.is_empty() && (is_team || !has_mail) {
+            if !group.own.is_empty() {
                 (student.group, student.joined_by) = (Some(number), None);
             } else if student.is_present() && student.group.is_none() && group.members.len() > 1 {
                 let (id, label) = (&student.id, &group.label);
                 problems.push(format!(
                     "{id} counts for one student, and not for all of \"{label}\". Give --groups a \
-                     file with a row of those whose work it is, and \"-\" beside one who works alone"
+                     file with a row of those whose work it is"
                 ));
             }
         }
