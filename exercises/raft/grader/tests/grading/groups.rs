@@ -132,23 +132,23 @@ fn mail_from_one_member_counts_for_a_moodle_group_only_if_the_teacher_says_so() 
     }
     // The same goes for what they have submitted together.
     let shared = list.replace("Reopened", "Submitted for grading");
-    for (groups, code, says, is_shared) in [
-        ("", 1, "not for all of \"Red\"", false),
-        ("Anna Berg,-", 0, "3 got a mark", false),
-        ("Anna Berg,Ben Cole", 0, "3 got a mark", true),
-    ] {
-        let folders = [blue, draft, "Anna Berg"];
-        let teacher = grade(&folders, [&shared, groups], code, &[says]);
-        assert_eq!(
-            teacher.page("Anna Berg") == teacher.page("Ben Cole"),
-            is_shared
-        );
+    for groups in ["", "Name,Group\nAnna Berg,Red\nBen Cole,Red"] {
+        let says = ["whether Anna Berg is the work of all"];
+        grade(&[blue, draft, "Anna Berg"], [&shared, groups], 1, &says);
     }
+    let (moved, apart) = (format!("Ben Cole/{draft}"), "Anna Berg,-\nBen Cole,-");
     grade(
-        &[blue, draft],
-        [&shared, "Anna Berg,-"],
-        1,
-        &["disagrees with"],
+        &[blue, &moved, "Anna Berg"],
+        [&shared, apart],
+        0,
+        &["3 got a mark"],
+    );
+    let numbered = "Red_7_assignsubmission_file";
+    grade(
+        &[blue, numbered, "Anna Berg"],
+        [&shared, ""],
+        0,
+        &["3 got a mark"],
     );
     let no_uploads = list.replace("Submitted for grading", "No submission");
     let translated = no_uploads.replace("Identifier", "Tunniste");

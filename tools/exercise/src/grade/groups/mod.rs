@@ -3,6 +3,7 @@
 mod file;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::num::NonZeroU64;
 
 use unicode_normalization::UnicodeNormalization as _;
 
@@ -33,18 +34,29 @@ impl Group {
         self.all().iter().any(|it| students[*it].is_present())
     }
 
-    /// Lets mailed work take the place of the group's draft. A draft does not show who works
-    /// together, because Moodle's students without a group share one too.
-    fn replace_draft(&mut self, list: &ClassList, students: &mut [Student<'_>]) {
+    /// Lets a member's mailed work take the place of the group's draft. Moodle's students without a
+    /// group share an upload too, whose folder has no group's number, but they do not share mail.
+    fn admit_mail(&mut self, list: &ClassList, students: &mut [Student<'_>]) -> Result<(), String> {
         let members = || self.members.iter().map(|it| &students[*it]);
-        let is_draft = members().any(|it| it.row.is_some_and(|row| list.is_unsubmitted(row)));
-        let has_mail = members().any(Student::has_handed_in);
         let mut own = self.own.iter().copied();
         let upload = own.find(|it| students[*it].platform.is_some());
-        if let Some(draft) = upload.filter(|_| is_draft && has_mail) {
-            self.own.remove(&draft);
-            students[draft] = Student::default();
+        let Some((upload, mail)) = upload.zip(members().find(|it| it.has_handed_in())) else {
+            return Ok(());
+        };
+        let has_number = students[upload].platform_id.parse::<NonZeroU64>().is_ok();
+        if members().any(|it| it.row.is_some_and(|row| list.is_unsubmitted(row))) {
+            self.own.remove(&upload);
+            students[upload] = Student::default();
+        } else if !has_number && self.members.len() > 1 {
+            return Err(format!(
+                "does not tell whether {mail} is the work of all of \"{}\". If so, move it into \
+                 {upload}. If not, move {upload} into a folder with its author's name",
+                self.label,
+                mail = mail.id,
+                upload = students[upload].id
+            ));
         }
+        Ok(())
     }
 }
 
@@ -103,7 +115,7 @@ pub(super) fn of_worksheet(
     let mut groups: Vec<_> = teams.iter().map(group).collect();
     claim(&mut groups, students, str::to_owned)?;
     for group in &mut groups {
-        group.replace_draft(list, students);
+        group.admit_mail(list, students)?;
     }
     Ok(groups)
 }
@@ -156,7 +168,7 @@ pub(super) fn assign_worksheet(worksheet: &[Group], students: &mut [Student<'_>]
                 let (id, label) = (&student.id, &group.label);
                 problems.push(format!(
                     "{id} counts for one student, and not for all of \"{label}\". Give --groups a \
-                     file with a row of those whose work it is"
+                     file with a row of those whose work it is, and \"-\" beside one who works alone"
                 ));
             }
         }
