@@ -142,7 +142,7 @@ async function seeWhatButtonsReveal(visit) {
 async function seeALateVerdict(visit) {
     const board = await Cluster.open(visit);
     await board.press('Solution');
-    for (const _ of board.scripts[0].steps) {
+    for (let left = board.scripts[0].steps.length; left > 0; left -= 1) {
         await board.pressAtTheEdge(NEXT_MOVE);
     }
     await pass(visit.page, 20_000);
