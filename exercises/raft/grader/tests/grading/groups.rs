@@ -130,11 +130,17 @@ fn mail_from_one_member_counts_for_a_moodle_group_only_if_the_teacher_says_so() 
     ] {
         grade(&[blue, draft, mail], [&drafts, groups], code, &[says]);
     }
+    let unclear = ["whether Anna Berg is the work of all"];
+    grade(
+        &[blue, draft, "Red", "Anna Berg"],
+        [&drafts, ""],
+        1,
+        &unclear,
+    );
     // The same goes for what they have submitted together.
     let shared = list.replace("Reopened", "Submitted for grading");
     for groups in ["", "Name,Group\nAnna Berg,Red\nBen Cole,Red"] {
-        let says = ["whether Anna Berg is the work of all"];
-        grade(&[blue, draft, "Anna Berg"], [&shared, groups], 1, &says);
+        grade(&[blue, draft, "Anna Berg"], [&shared, groups], 1, &unclear);
     }
     let (moved, apart) = (format!("Ben Cole/{draft}"), "Anna Berg,-\nBen Cole,-");
     grade(

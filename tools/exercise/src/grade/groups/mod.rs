@@ -34,29 +34,34 @@ impl Group {
         self.all().iter().any(|it| students[*it].is_present())
     }
 
-    /// Lets a member's mailed work take the place of the group's draft. Moodle's students without a
-    /// group share an upload too, whose folder has no group's number, but they do not share mail.
+    /// Lets a member's mailed work take the place of the group's draft. Only a group's number shows
+    /// that its members share mail, because Moodle's students without a group have a folder too.
     fn admit_mail(&mut self, list: &ClassList, students: &mut [Student<'_>]) -> Result<(), String> {
-        let members = || self.members.iter().map(|it| &students[*it]);
-        let mut own = self.own.iter().copied();
-        let upload = own.find(|it| students[*it].platform.is_some());
-        let Some((upload, mail)) = upload.zip(members().find(|it| it.has_handed_in())) else {
+        let mut others = self.members.difference(&self.own);
+        let Some(&mail) = others.find(|it| students[**it].has_handed_in()) else {
             return Ok(());
         };
-        let has_number = students[upload].platform_id.parse::<NonZeroU64>().is_ok();
-        if members().any(|it| it.row.is_some_and(|row| list.is_unsubmitted(row))) {
-            self.own.remove(&upload);
-            students[upload] = Student::default();
-        } else if !has_number && self.members.len() > 1 {
-            return Err(format!(
-                "does not tell whether {mail} is the work of all of \"{}\". If so, move it into \
-                 {upload}. If not, move {upload} into a folder with its author's name",
-                self.label,
-                mail = mail.id,
-                upload = students[upload].id
-            ));
+        let upload = (self.own.iter().copied()).find(|it| students[*it].platform.is_some());
+        let mut rows = self.members.iter().filter_map(|it| students[*it].row);
+        let is_draft = rows.any(|row| list.is_unsubmitted(row));
+        match upload {
+            Some(draft) if is_draft => {
+                self.own.remove(&draft);
+                students[draft] = Student::default();
+            }
+            Some(it) if students[it].platform_id.parse::<NonZeroU64>().is_ok() => return Ok(()),
+            _ => {}
         }
-        Ok(())
+        match self.own.first() {
+            Some(&shared) if self.members.len() > 1 => Err(format!(
+                "does not tell whether {} is the work of all of \"{}\". If so, move it into {shared}. \
+                 If not, replace {shared} with a folder for each member, with their name and work",
+                students[mail].id,
+                self.label,
+                shared = students[shared].id
+            )),
+            _ => Ok(()),
+        }
     }
 }
 
