@@ -30,17 +30,23 @@
     /** The scrolling since the reader arrived, or last jumped. */
     let stretch;
 
-    function notePlace() {
+    function beginStretch() {
+        stretch = { start: scrollY, farthest: scrollY, since: performance.now(), isReading: false };
+    }
+
+    function followScrolling() {
         if (!stretch || Math.abs(scrollY - stretch.farthest) > JUMP * innerHeight) {
-            stretch = { start: scrollY, farthest: scrollY, since: performance.now(), isReading: false };
+            beginStretch();
+        } else if (scrollY > stretch.farthest) {
+            stretch.farthest = scrollY;
+            notePlace();
         }
-        if (scrollY <= stretch.farthest) {
-            return;
-        }
-        stretch.farthest = scrollY;
+    }
+
+    function notePlace() {
         // A short page cannot scroll by a whole screen.
         const range = document.documentElement.scrollHeight - innerHeight;
-        const isFarEnough = scrollY - stretch.start >= Math.min(innerHeight, range / 2);
+        const isFarEnough = stretch.farthest - stretch.start > Math.min(innerHeight, range / 2);
         // A new reader has no place to lose.
         const isLongEnough = performance.now() - stretch.since >= READING_TIME || !(LEFT_OFF in localStorage);
         stretch.isReading ||= isFarEnough && isLongEnough;
@@ -71,11 +77,13 @@
         on("pageshow", noteEnd);
         on("scroll", noteEnd);
         if (!resume && !LOOKED_UP.test(here.pathname)) {
-            on("scroll", notePlace);
+            on("pageshow", beginStretch);
+            on("scroll", followScrolling);
             // For a link to a section, this fires before "scroll" does. "hashchange" may not.
             on("popstate", () => { stretch = null; });
-            // Time in another tab is not time spent reading.
-            on("visibilitychange", () => { stretch = stretch?.isReading ? stretch : null; });
+            // The time may have run out since the last scroll. Time in another tab does not count.
+            on("pagehide", () => stretch?.isReading === false && notePlace());
+            on("visibilitychange", () => stretch?.isReading === false && (document.hidden ? notePlace : beginStretch)());
         }
     }
 })();

@@ -15,12 +15,37 @@
         });
     }
 
+    // The keys that page through the text would move it, unseen, instead of the results.
+    const PAGING = { PageDown: 1, PageUp: -1, " ": 1, End: 1000, Home: -1000 };
+    const results = document.getElementById("mdbook-searchresults-outer");
+    document.addEventListener("keydown", (event) => {
+        const { key, target, shiftKey } = event;
+        const isTaken = !key?.startsWith("Page") && target.matches("input, button");
+        if (searchIcon.ariaExpanded === "true" && PAGING[key] && !isTaken) {
+            event.preventDefault();
+            results.scrollBy(0, (shiftKey ? -0.9 : 0.9) * PAGING[key] * results.clientHeight);
+        }
+    });
+
+    // mdBook drops the address's fragment when it adds the query. One that names no section holds a run.
+    addEventListener("keyup", ({ target }) => {
+        const { hash } = location;
+        if (target.id === "mdbook-searchbar" && hash && !document.getElementById(hash.slice(1))) {
+            setTimeout(() => location.hash || history.replaceState(history.state, "", hash));
+        }
+    }, { capture: true });
+
+    // Selecting the query can end in a click outside the search.
+    const isInSearch = (target) => target?.closest?.("#mdbook-search-wrapper, #mdbook-search-toggle");
+    let pressed;
+    addEventListener("pointerdown", ({ target }) => { pressed = target; }, { capture: true });
+
     // Close the search when the reader turns to the page below it. Only Esc also takes the query out
     // of the address, where it would reopen the search at the next link to a section.
     for (const type of ["click", "focusin"]) {
-        document.addEventListener(type, ({ target }) => {
+        document.addEventListener(type, ({ target, detail }) => {
             const shouldClose = searchIcon.ariaExpanded === "true"
-                ? !target.closest?.("#mdbook-search-wrapper, #mdbook-search-toggle")
+                ? !isInSearch(target) && !(detail > 0 && isInSearch(pressed))
                 : new URLSearchParams(location.search).has("search");
             if (shouldClose) {
                 document.body.dispatchEvent(new KeyboardEvent("keydown", { key: "Escape", bubbles: true }));

@@ -179,7 +179,11 @@
     const list = document.getElementById("mdbook-searchresults");
 
     // The results scroll in a box, and mdBook's arrow keys would move the selection out of its sight.
-    document.addEventListener("keydown", () => list.querySelector(".focus")?.scrollIntoView({ block: "nearest" }));
+    document.addEventListener("keydown", ({ key }) => {
+        if (key === "ArrowDown" || key === "ArrowUp") {
+            list.querySelector(".focus")?.scrollIntoView({ block: "nearest" });
+        }
+    });
 
     // mdBook compares stems to choose a preview and its highlights, so quotes must not affect them.
     window.elasticlunr.stemmer = (word) => stemmer(

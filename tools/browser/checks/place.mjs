@@ -123,6 +123,23 @@ async function glanceElsewhere(page, site) {
     await visit(tab, `${site}12-write-ahead-log.html`);
     await readOn(tab);
     assert.match(await leftOff(page, site), /^12-write/, 'reading another chapter does not move the place');
+
+    await visit(tab, site + CHAPTER);
+    await skim(tab);
+    await tab.evaluate(() => { performance.now = () => 1e6; });
+    await visit(tab, `${site}index.html`);
+    assert.match(await leftOff(page, site), /^05-three/, 'reading after the last scroll does not move the place');
+}
+
+async function searchBesideARun(page, site) {
+    const run = '#p1.BAH0A4AB9AMAAAAAAAEoDwIA';
+    await visit(page, `${site}playground.html${run}`);
+    await page.locator('.live.ready').waitFor();
+    await page.keyboard.press('/');
+    await page.keyboard.type('quorum');
+    await page.waitForURL((url) => url.searchParams.get('search') === 'quorum' && url.hash === run);
+    await page.keyboard.press('Escape');
+    await page.waitForURL((url) => url.search === '' && url.hash === run);
 }
 
 const searchAndReturn = (name) => async (page, site) => {
@@ -144,6 +161,16 @@ const searchAndReturn = (name) => async (page, site) => {
     };
 
     await search();
+    for (const key of ['PageDown', 'ArrowDown', 'Space', 'End']) {
+        await page.keyboard.press(key);
+    }
+    await page.waitForFunction(() => document.getElementById('mdbook-searchresults-outer').scrollTop > 500);
+    const field = await page.locator('#mdbook-searchbar').boundingBox();
+    await page.mouse.move(field.x + 100, field.y + 10);
+    await page.mouse.down();
+    await page.mouse.move(field.x + 5, field.y - 20);
+    await page.mouse.up();
+    assert.ok(await result.isVisible(), 'selecting the query closes the search');
     await page.keyboard.press('Escape');
     await expectSame('closing the search with Esc');
     // The menu bar has scrolled away, and a real click would scroll to it first.
@@ -239,6 +266,7 @@ export function jobs(folder, address, found) {
         ['after a search on a laptop', searchAndReturn(CHAPTER), address, LAPTOP],
         ['after a search on a phone', searchAndReturn(CHAPTER), address, SHORT_PHONE],
         ['after a search in the tour', searchAndReturn('tour/log.html'), address, SHORT_PHONE],
+        ['after a search in the playground', searchBesideARun, address, LAPTOP],
         ['after a lecture', lectureIsNotLeftOff, address],
         ['moved sections', followMovedSections, address],
         ['contents and printer', contentsAndPrinter, address],
