@@ -36,11 +36,22 @@
 
     function followScrolling() {
         if (!stretch || Math.abs(scrollY - stretch.farthest) > JUMP * innerHeight) {
+            endStretch();
             beginStretch();
         } else if (scrollY > stretch.farthest) {
             stretch.farthest = scrollY;
+            // sidebar.js is loaded first, so it has already handled this event.
+            stretch.section = document.querySelector(".toc [aria-current=location]")?.hash ?? "";
             notePlace();
         }
+    }
+
+    /** The time may have run out since the last scroll. */
+    function endStretch() {
+        if (stretch?.isReading === false) {
+            notePlace();
+        }
+        stretch = null;
     }
 
     function notePlace() {
@@ -51,9 +62,7 @@
         const isLongEnough = performance.now() - stretch.since >= READING_TIME || !(LEFT_OFF in localStorage);
         stretch.isReading ||= isFarEnough && isLongEnough;
         if (stretch.isReading) {
-            // sidebar.js is loaded first, so it has already handled this event.
-            const section = document.querySelector(".toc [aria-current=location]")?.hash ?? "";
-            localStorage.setItem(LEFT_OFF, here.pathname + section);
+            localStorage.setItem(LEFT_OFF, here.pathname + stretch.section);
         }
     }
 
@@ -80,10 +89,10 @@
             on("pageshow", beginStretch);
             on("scroll", followScrolling);
             // For a link to a section, this fires before "scroll" does. "hashchange" may not.
-            on("popstate", () => { stretch = null; });
-            // The time may have run out since the last scroll. Time in another tab does not count.
-            on("pagehide", () => stretch?.isReading === false && notePlace());
-            on("visibilitychange", () => stretch?.isReading === false && (document.hidden ? notePlace : beginStretch)());
+            on("popstate", endStretch);
+            on("pagehide", endStretch);
+            // Time in another tab is not time spent reading.
+            on("visibilitychange", () => stretch?.isReading || (document.hidden ? endStretch : beginStretch)());
         }
     }
 })();

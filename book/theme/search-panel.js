@@ -28,12 +28,18 @@
     });
 
     // mdBook drops the address's fragment when it adds the query. One that names no section holds a run.
-    addEventListener("keyup", ({ target }) => {
-        const { hash } = location;
-        if (target.id === "mdbook-searchbar" && hash && !document.getElementById(hash.slice(1))) {
-            setTimeout(() => location.hash || history.replaceState(history.state, "", hash));
+    function restoreFragment(hash) {
+        const isSearching = new URLSearchParams(location.search).has("search");
+        if (isSearching && hash && !location.hash && !document.getElementById(hash.slice(1))) {
+            history.replaceState(history.state, "", hash);
         }
-    }, { capture: true });
+    }
+
+    // A query in the page's first address may have been handled before this script ran.
+    restoreFragment(new URL(performance.getEntriesByType("navigation")[0]?.name ?? location).hash);
+    for (const type of ["keyup", "popstate"]) {
+        addEventListener(type, () => setTimeout(restoreFragment, 0, location.hash), { capture: true });
+    }
 
     // Selecting the query can end in a click outside the search.
     const isInSearch = (target) => target?.closest?.("#mdbook-search-wrapper, #mdbook-search-toggle");

@@ -129,6 +129,12 @@ async function glanceElsewhere(page, site) {
     await tab.evaluate(() => { performance.now = () => 1e6; });
     await visit(tab, `${site}index.html`);
     assert.match(await leftOff(page, site), /^05-three/, 'reading after the last scroll does not move the place');
+
+    await visit(tab, `${site}12-write-ahead-log.html`);
+    await skim(tab);
+    await tab.evaluate(() => { performance.now = () => 1e6; });
+    await scrollToTheEnd(tab);
+    assert.match(await leftOff(page, site), /^12-write/, 'reading before a jump does not move the place');
 }
 
 async function searchBesideARun(page, site) {
@@ -138,6 +144,11 @@ async function searchBesideARun(page, site) {
     await page.keyboard.press('/');
     await page.keyboard.type('quorum');
     await page.waitForURL((url) => url.searchParams.get('search') === 'quorum' && url.hash === run);
+    await page.locator('#mdbook-searchresults a').first().click();
+    await page.waitForURL((url) => url.searchParams.has('highlight'));
+    await page.goBack();
+    await page.locator('.live.ready').waitFor();
+    assert.equal(new URL(page.url()).hash, run, 'going back from a result loses the run');
     await page.keyboard.press('Escape');
     await page.waitForURL((url) => url.search === '' && url.hash === run);
 }
