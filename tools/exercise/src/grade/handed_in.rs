@@ -124,6 +124,8 @@ pub(crate) struct Submissions<'a> {
     /// Notes on work whose mark does not reach a student. They make grading fail.
     pub(super) problems: Vec<String>,
     pub(super) list: Option<ClassList>,
+    /// Whether the list is a Moodle group worksheet, in which "submitted" may mean a partner's files.
+    pub(super) has_shared_status: bool,
     /// Whether the path that was given is itself the submission.
     pub(crate) is_single: bool,
 }

@@ -267,7 +267,7 @@ fn marks(all: &Submissions<'_>, scores: &Scores, options: &GradeOptions) -> Mark
         for row in members.iter().filter_map(|it| it.row) {
             let mut own = members
                 .iter()
-                .filter(|it| it.row.is_none_or(|it| it == row));
+                .filter(|it| all.has_shared_status || it.row.is_none_or(|it| it == row));
             let source = if own.clone().any(|it| it.platform.is_some()) {
                 Source::Platform
             } else if own.any(Student::has_handed_in) {

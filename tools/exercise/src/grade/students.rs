@@ -61,6 +61,7 @@ pub(super) fn find(
         problems: class.problems,
         is_single,
         list,
+        has_shared_status: !worksheet.is_empty(),
     })
 }
 

@@ -149,6 +149,9 @@ fn mail_from_one_member_counts_for_a_moodle_group_only_if_the_teacher_says_so() 
         0,
         &["3 got a mark"],
     );
+    let pair = [&*shared, "Anna Berg,Ben Cole"];
+    grade(&[blue, &moved], pair, 0, &["3 got a mark"]);
+    grade(&[blue], pair, 1, &["2 NO MARK, submitted, but"]);
     let numbered = "Red_7_assignsubmission_file";
     grade(
         &[blue, numbered, "Anna Berg"],
