@@ -2,16 +2,17 @@
 //!
 //! The crate's documentation has the commands, and explains the duties D1 to D27.
 
+// ANCHOR: types
 use std::collections::{BTreeMap, VecDeque};
 use std::fs::{self, File};
 use std::hash::{BuildHasher, RandomState};
 use std::io::{Seek, Write};
 use std::path::{Path, PathBuf};
 
-use raft_kernel::{Config, Entry, Error, HardState, Index, MemoryStorage, Message, NodeId};
-use raft_kernel::{Payload, Proposed, RawNode, Role, Term};
+use raft_kernel::{AppendWork, Config, Entry, Error, HardState, Index, MemoryStorage, Message};
+use raft_kernel::{NodeId, Payload, Proposed, RawNode, Role, Term};
 
-/// D13: every error that is returned ends the process.
+/// D13: a node that returns an error stops.
 type Result<T = ()> = std::result::Result<T, Box<dyn std::error::Error>>;
 /// One write, with its position in the file. Each has a line after the file's header.
 /// Without snapshots, both the file and the `MemoryStorage` grow for ever.
@@ -34,9 +35,10 @@ struct Node {
     sum: u64,
     applied: Index,
 }
+// ANCHOR_END: types
 
+// ANCHOR: turn
 impl Node {
-    // ANCHOR: turn
     /// Passes one input to the engine. Then persists, sends and applies, in that order (D7).
     fn turn(&mut self, input: Input, network: &mut VecDeque<Message>) -> Result {
         let result = match input {
@@ -59,16 +61,7 @@ impl Node {
         }
         while self.raft.has_ready() {
             let mut ready = self.raft.ready()?;
-            if ready.append.snapshot.is_some() {
-                return Err("this loop cannot install a snapshot".into());
-            }
-            let (entries, hard_state) = (ready.append.entries.to_vec(), ready.append.hard_state);
-            if !entries.is_empty() || hard_state.is_some() {
-                let record = (self.file.stream_position()?, entries, hard_state);
-                self.file.write_all(&line(&serde_json::to_vec(&record)?))?; // D8
-                self.file.sync_data()?; // D3, D23: even without `must_sync`.
-                remember(self.raft.storage(), &record)?;
-            }
+            self.persist(&ready.append)?;
             network.extend(ready.take_messages()); // D11, D12: never full, and never blocks.
             for entry in &ready.apply.entries {
                 self.apply(entry)?;
@@ -77,9 +70,25 @@ impl Node {
         }
         Ok(())
     }
-    // ANCHOR_END: turn
+}
+// ANCHOR_END: turn
 
-    // ANCHOR: apply
+// ANCHOR: steps
+impl Node {
+    fn persist(&mut self, write: &AppendWork) -> Result {
+        if write.snapshot.is_some() {
+            return Err("this loop cannot install a snapshot".into());
+        }
+        if !write.entries.is_empty() || write.hard_state.is_some() {
+            let position = self.file.stream_position()?;
+            let record = (position, write.entries.to_vec(), write.hard_state);
+            self.file.write_all(&line(&serde_json::to_vec(&record)?))?; // D8
+            self.file.sync_data()?; // D3, D23: even without `must_sync`.
+            remember(self.raft.storage(), &record)?;
+        }
+        Ok(())
+    }
+
     /// D10: the new state depends only on the old one and the entry.
     fn apply(&mut self, entry: &Entry) -> Result {
         match &entry.payload {
@@ -101,9 +110,11 @@ impl Node {
         }
         Ok(())
     }
-    // ANCHOR_END: apply
+}
+// ANCHOR_END: steps
 
-    // ANCHOR: open
+// ANCHOR: open
+impl Node {
     fn open(id: NodeId, path: PathBuf) -> Result<Node> {
         let lock = File::create(path.with_extension("lock"))?;
         lock.try_lock()?; // D1
@@ -138,14 +149,14 @@ impl Node {
             applied: 0,
         })
     }
-    // ANCHOR_END: open
 }
+// ANCHOR_END: open
 
+// ANCHOR: records
 fn header(id: NodeId) -> Vec<u8> {
     format!("node {id}, founders {FOUNDERS:?}\n").into_bytes()
 }
 
-// ANCHOR: files
 fn remember(storage: &MemoryStorage, (_, entries, hard_state): &Record) -> Result {
     storage.append(entries)?; // D9: this replaces the old tail.
     if let Some(hard_state) = hard_state {
@@ -165,7 +176,9 @@ fn checked(stored: &[u8]) -> Option<&[u8]> {
     let json = stored.get(9..)?;
     (line(json).trim_ascii() == stored).then_some(json)
 }
+// ANCHOR_END: records
 
+// ANCHOR: files
 /// Replaces a file atomically and durably.
 fn replace(path: &Path, bytes: &[u8]) -> Result<File> {
     let mut file = File::create(path.with_extension("new"))?;
@@ -176,14 +189,14 @@ fn replace(path: &Path, bytes: &[u8]) -> Result<File> {
     Ok(file)
 }
 
-/// Makes the name of `path` durable. On Windows it cannot, so a power failure may undo a rename.
+/// Makes the name of `path` durable.
 fn sync_parent(path: &Path) -> Result {
-    if cfg!(unix) {
-        File::open(std::path::absolute(path)?.with_file_name(""))?.sync_all()?;
-    }
-    Ok(())
+    let mut options = File::options();
+    #[cfg(windows)] // It opens a directory only with `FILE_FLAG_BACKUP_SEMANTICS`.
+    std::os::windows::fs::OpenOptionsExt::custom_flags(options.write(true), 0x0200_0000);
+    let parent = std::path::absolute(path)?.with_file_name("");
+    Ok(options.read(true).open(parent)?.sync_all()?)
 }
-// ANCHOR_END: files
 
 /// D2: founds the cluster. On separate machines, create only each machine's own file.
 /// D1: never create a lost file again.
@@ -195,7 +208,9 @@ fn init(dir: &Path) -> Result {
     }
     Ok(())
 }
+// ANCHOR_END: files
 
+// ANCHOR: run
 fn run(dir: &Path) -> Result {
     let (mut nodes, mut network) = (BTreeMap::new(), VecDeque::new());
     for id in FOUNDERS {
@@ -232,6 +247,7 @@ fn main() -> Result {
         _ => Err("usage: durable init|run DIRECTORY".into()),
     }
 }
+// ANCHOR_END: run
 
 // Leave this out of a copy.
 #[cfg(test)]
