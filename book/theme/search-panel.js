@@ -37,8 +37,9 @@
 
     // A query in the page's first address may have been handled before this script ran.
     restoreFragment(new URL(performance.getEntriesByType("navigation")[0]?.name ?? location).hash);
-    for (const type of ["keyup", "popstate"]) {
-        addEventListener(type, () => setTimeout(restoreFragment, 0, location.hash), { capture: true });
+    const field = document.getElementById("mdbook-searchbar");
+    for (const [source, type] of [[field, "keyup"], [window, "popstate"]]) {
+        source.addEventListener(type, () => setTimeout(restoreFragment, 0, location.hash), { capture: true });
     }
 
     // Selecting the query can end in a click outside the search.
@@ -97,5 +98,5 @@
     // If the address has a query, the download may have failed before this script ran.
     addEventListener("load", checkIndex);
     retryButton.addEventListener("click", retryIndex);
-    document.getElementById("mdbook-searchbar").addEventListener("keyup", retryIndex);
+    field.addEventListener("keyup", retryIndex);
 })();
