@@ -12,10 +12,10 @@ use std::path::{Path, PathBuf};
 use raft_kernel::{AppendWork, Config, Entry, Error, HardState, Index, MemoryStorage, Message};
 use raft_kernel::{NodeId, Payload, Proposed, RawNode, Role, Term};
 
-/// D13: a node that returns an error stops.
+/// D13: an error in a turn ends the process.
 type Result<T = ()> = std::result::Result<T, Box<dyn std::error::Error>>;
 /// One write, with its position in the file. Each has a line after the file's header.
-/// Without snapshots, both the file and the `MemoryStorage` grow for ever.
+/// Without snapshots, both the file and the `MemoryStorage` grow forever.
 type Record = (u64, Vec<Entry>, Option<HardState>);
 
 const FOUNDERS: [NodeId; 3] = [1, 2, 3];
@@ -52,7 +52,7 @@ impl Node {
         };
         match result {
             Err(error @ Error::LostEntries { .. }) => {
-                fs::rename(&self.path, self.path.with_extension("lost"))?; // D14: no restart.
+                fs::rename(&self.path, self.path.with_extension("lost"))?; // D14: stay off.
                 return sync_parent(&self.path).and(Err(error.into()));
             }
             Err(error) if error.is_fatal() => return Err(error.into()),
@@ -62,7 +62,7 @@ impl Node {
         while self.raft.has_ready() {
             let mut ready = self.raft.ready()?;
             self.persist(&ready.append)?;
-            network.extend(ready.take_messages()); // D11, D12: never full, and never blocks.
+            network.extend(ready.take_messages()); // D11, D12: this never blocks.
             for entry in &ready.apply.entries {
                 self.apply(entry)?;
             }
@@ -93,7 +93,7 @@ impl Node {
     fn apply(&mut self, entry: &Entry) -> Result {
         match &entry.payload {
             Payload::Command(command) => {
-                // Only `Input::Add` proposes, so any other command is a newer version's.
+                // Only `Input::Add` proposes, so a newer version wrote any other command.
                 let number = u64::from_le_bytes(command[..].try_into()?);
                 self.sum = self.sum.wrapping_add(number);
             }
@@ -118,13 +118,13 @@ impl Node {
     fn open(id: NodeId, path: PathBuf) -> Result<Node> {
         let lock = File::create(path.with_extension("lock"))?;
         lock.try_lock()?; // D1
-        let bytes = fs::read(&path)?; // D1, D2: without its own file, a node stays off.
+        let bytes = fs::read(&path)?; // D1, D2: without its file, a node stays off.
         let (storage, mut kept) = (MemoryStorage::new(), header(id));
-        let records = bytes.strip_prefix(&kept[..]).ok_or("not its own file")?;
+        let records = bytes.strip_prefix(&kept[..]).ok_or("wrong header")?;
         for json in records.split(|byte| *byte == b'\n').filter_map(checked) {
             let record: Record = serde_json::from_slice(json)?;
-            // D3, D14: a crash tears only the last record. So none can follow a gap,
-            // and `CommitBeyondLog` cannot occur.
+            // D3, D14: a crash tears only the last record, so one after a gap proves a loss,
+            // and `CommitBeyondLog` cannot occur. A lost end passes for a torn write.
             if record.0 != kept.len() as u64 {
                 return Err("a synced record is lost".into());
             }
@@ -136,7 +136,7 @@ impl Node {
         config.seed = RandomState::new().hash_one(id); // D6
         let mut raft = RawNode::new(&config, storage)?;
         match raft.bootstrap(FOUNDERS.map(|id| (id, ""))) {
-            Ok(()) | Err(Error::AlreadyBootstrapped) => {} // D2
+            Ok(()) | Err(Error::AlreadyBootstrapped) => {} // D2: only founders call this.
             Err(error) => return Err(error.into()),
         }
         Ok(Node {

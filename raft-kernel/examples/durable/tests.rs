@@ -84,7 +84,7 @@ fn a_node_starts_only_once_and_only_from_its_own_file() {
     let dir = founded();
     let [one, two, three] = FOUNDERS.map(|id| dir.path().join(format!("{id}.log")));
     assert!(init(dir.path()).is_err());
-    assert!(refusal(2, &one).contains("not its own"));
+    assert!(refusal(2, &one).contains("wrong header"));
     let _running = Node::open(2, two.clone()).unwrap();
     assert!(refusal(2, &two).contains("lock"));
     fs::remove_file(&three).unwrap();

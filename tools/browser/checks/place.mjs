@@ -135,6 +135,17 @@ async function glanceElsewhere(page, site) {
     await tab.evaluate(() => { performance.now = () => 1e6; });
     await scrollToTheEnd(tab);
     assert.match(await leftOff(page, site), /^12-write/, 'reading before a jump does not move the place');
+
+    await visit(tab, site + CHAPTER);
+    await skim(tab);
+    // A headless browser hides no tab.
+    await tab.evaluate(() => {
+        performance.now = () => 1e6;
+        Object.defineProperty(document, 'hidden', { value: true });
+        document.dispatchEvent(new Event('visibilitychange', { bubbles: true }));
+    });
+    await tab.close();
+    assert.match(await leftOff(page, site), /^05-three/, 'reading in a tab that is hidden and closed does not move the place');
 }
 
 async function searchBesideARun(page, site) {
