@@ -130,6 +130,8 @@ fn mail_from_one_member_counts_for_a_moodle_group_only_if_the_teacher_says_so() 
     ] {
         grade(&[blue, draft, mail], [&drafts, groups], code, &[says]);
     }
+    let teacher = grade(&[blue, draft, "Red"], [&drafts, ""], 0, &[]);
+    assert!(!teacher.read("scores.csv").contains(draft));
     let unclear = ["whether Anna Berg is the work of all"];
     grade(
         &[blue, draft, "Red", "Anna Berg"],
@@ -150,7 +152,8 @@ fn mail_from_one_member_counts_for_a_moodle_group_only_if_the_teacher_says_so() 
         &["3 got a mark"],
     );
     let pair = [&*shared, "Anna Berg,Ben Cole"];
-    grade(&[blue, &moved], pair, 0, &["3 got a mark"]);
+    let says = ["not the submission: P 1 Anna Berg; P 2", "3 got a mark"];
+    grade(&[blue, &moved], pair, 0, &says);
     grade(&[blue], pair, 1, &["2 NO MARK, submitted, but"]);
     let numbered = "Red_7_assignsubmission_file";
     grade(
@@ -177,6 +180,21 @@ fn mail_from_one_member_counts_for_a_moodle_group_only_if_the_teacher_says_so() 
         grade(&["Red"], [&list, ""], 0, &["2 got a mark"]);
         grade(&["Cy Dorn"], [&list, ""], 0, &["1 got a mark"]);
     }
+}
+
+#[test]
+fn a_copy_of_the_worksheets_groups_does_not_show_who_shares_mailed_work() {
+    let list = worksheet("Standardgruppe", "Blue", ["", ""]);
+    let list = list.replace("Submitted for grading", "No submission");
+    let copy = "Name,Group\nAnna Berg,Standardgruppe\nBen Cole,Standardgruppe";
+    let (mail, doubt) = (["Anna Berg"], ["counts for one student", "1 got a mark"]);
+    let worded = format!("{copy}\nCy Dorn,Blue\nZoë Diaz,Blue");
+    let list = list + "P 4,Zoë Diaz,No submission,Blue,,20,-\n";
+    grade(&mail, [&list, &worded], 1, &doubt);
+    let [list, numbered] = [&*list, copy].map(|it| it.replace("Standardgruppe", "Pair 1"));
+    grade(&mail, [&list, &numbered], 0, &["2 got a mark"]);
+    let outdated = "Name,Group\nAnna Berg,Pair 1";
+    grade(&mail, [&list, outdated], 1, &["disagrees with"]);
 }
 
 #[test]

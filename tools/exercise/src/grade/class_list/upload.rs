@@ -70,6 +70,9 @@ impl ClassList {
                             .or_default()
                             .push(format!("{who}{detail}"));
                     };
+                    if is_submitted && *source == Source::Mail {
+                        note("Graded a folder that you made, not the submission", "");
+                    }
                     let new = self.spelled(share * self.maximum);
                     if old.contains(char::is_numeric) && layout::points(old) != layout::points(&new)
                     {

@@ -34,26 +34,24 @@ impl Group {
         self.all().iter().any(|it| students[*it].is_present())
     }
 
-    /// Lets a member's mailed work take the place of the group's draft. Only a group's number shows
-    /// that its members share mail, because Moodle's students without a group have a folder too.
+    /// Lets mailed work take the place of the group's draft. Only a group's number shows that its
+    /// members share mail, because Moodle's students without a group have a folder too.
     fn admit_mail(&mut self, list: &ClassList, students: &mut [Student<'_>]) -> Result<(), String> {
-        let mut others = self.members.difference(&self.own);
-        let Some(&mail) = others.find(|it| students[**it].has_handed_in()) else {
-            return Ok(());
-        };
+        let mut mail = self.all();
+        mail.retain(|it| students[*it].platform.is_none() && students[*it].has_handed_in());
         let upload = (self.own.iter().copied()).find(|it| students[*it].platform.is_some());
         let mut rows = self.members.iter().filter_map(|it| students[*it].row);
         let is_draft = rows.any(|row| list.is_unsubmitted(row));
         match upload {
-            Some(draft) if is_draft => {
+            Some(draft) if is_draft && !mail.is_empty() => {
                 self.own.remove(&draft);
                 students[draft] = Student::default();
             }
             Some(it) if students[it].platform_id.parse::<NonZeroU64>().is_ok() => return Ok(()),
             _ => {}
         }
-        match self.own.first() {
-            Some(&shared) if self.members.len() > 1 => Err(format!(
+        match (mail.difference(&self.own).next(), self.own.first()) {
+            (Some(&mail), Some(&shared)) if self.members.len() > 1 => Err(format!(
                 "does not tell whether {} is the work of all of \"{}\". If so, move it into {shared}. \
                  If not, replace {shared} with a folder for each member, with their name and work",
                 students[mail].id,
@@ -134,9 +132,11 @@ pub(super) fn assign_file(
 ) -> Result<(), String> {
     let mut seen = BTreeSet::new();
     for (number, group) in (worksheet.len()..).zip(file::read(file, list, students)?) {
+        let is_namesake = |it: &Group| label_key(&it.label) == label_key(&group.label);
         // A group without a submission may be Moodle's default, whose members work apart.
         let is_at_odds = |it: &&Group| {
-            let is_part = it.own.is_empty() && group.members.is_subset(&it.members);
+            let may_be_split = it.own.is_empty() && !is_namesake(it);
+            let is_part = may_be_split && group.members.is_subset(&it.members);
             it.members != group.members && !is_part && !it.all().is_disjoint(&group.all())
         };
         if let Some(Group { label, .. }) = worksheet.iter().find(is_at_odds) {
@@ -149,7 +149,10 @@ pub(super) fn assign_file(
         if let Some(twice) = group.all().into_iter().find(|it| !seen.insert(*it)) {
             return Err(format!("has \"{}\" in two groups", students[twice].name));
         }
-        if group.has_files(students) {
+        // A copy of the worksheet's column says no more than the worksheet does.
+        let may_be_default = |it: &Group| is_namesake(it) && it.own.is_empty();
+        let is_copy = group.is_joined && worksheet.iter().any(may_be_default);
+        if group.has_files(students) && (!is_copy || file::is_numbered(&group.label)) {
             for place in group.all() {
                 students[place].group = Some(number);
                 let is_in_doubt = group.is_joined && group.own.is_empty();
