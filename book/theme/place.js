@@ -31,7 +31,15 @@
     let stretch;
 
     function beginStretch() {
-        stretch = { start: scrollY, farthest: scrollY, since: performance.now(), isReading: false };
+        stretch = { start: scrollY, farthest: scrollY, time: 0, isReading: false };
+        countTime();
+    }
+
+    /** Time in another tab is not time spent reading. */
+    function countTime() {
+        const now = performance.now();
+        stretch.time += now - (stretch.since ?? now);
+        stretch.since = document.hidden ? null : now;
     }
 
     function followScrolling() {
@@ -47,19 +55,24 @@
     }
 
     /** The time may have run out since the last scroll. */
-    function endStretch() {
+    function catchUp() {
         if (stretch?.isReading === false) {
             notePlace();
         }
+    }
+
+    function endStretch() {
+        catchUp();
         stretch = null;
     }
 
     function notePlace() {
+        countTime();
         // A short page cannot scroll by a whole screen.
         const range = document.documentElement.scrollHeight - innerHeight;
         const isFarEnough = stretch.farthest - stretch.start > Math.min(innerHeight, range / 2);
         // A new reader has no place to lose.
-        const isLongEnough = performance.now() - stretch.since >= READING_TIME || !(LEFT_OFF in localStorage);
+        const isLongEnough = stretch.time >= READING_TIME || !(LEFT_OFF in localStorage);
         stretch.isReading ||= isFarEnough && isLongEnough;
         if (stretch.isReading) {
             localStorage.setItem(LEFT_OFF, here.pathname + stretch.section);
@@ -73,9 +86,9 @@
         }
     }
 
-    const on = (event, work) => addEventListener(event, () => {
+    const on = (type, work) => addEventListener(type, (event) => {
         try {
-            work();
+            work(event);
         } catch {
             // Storage is blocked or full.
         }
@@ -91,8 +104,9 @@
             // For a link to a section, this fires before "scroll" does. "hashchange" may not.
             on("popstate", endStretch);
             on("pagehide", endStretch);
-            // Time in another tab is not time spent reading.
-            on("visibilitychange", () => stretch?.isReading || (document.hidden ? endStretch : beginStretch)());
+            on("visibilitychange", catchUp);
+            // The first frames of its scrolling would pass for reading.
+            on("keydown", ({ key }) => key === "End" && endStretch());
         }
     }
 })();

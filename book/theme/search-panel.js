@@ -37,9 +37,12 @@
 
     // A query in the page's first address may have been handled before this script ran.
     restoreFragment(new URL(performance.getEntriesByType("navigation")[0]?.name ?? location).hash);
-    const field = document.getElementById("mdbook-searchbar");
-    for (const [source, type] of [[field, "keyup"], [window, "popstate"]]) {
-        source.addEventListener(type, () => setTimeout(restoreFragment, 0, location.hash), { capture: true });
+    for (const name of ["pushState", "replaceState"]) {
+        history[name] = (...values) => {
+            const { hash } = location;
+            History.prototype[name].apply(history, values);
+            restoreFragment(hash);
+        };
     }
 
     // Selecting the query can end in a click outside the search.
@@ -98,5 +101,5 @@
     // If the address has a query, the download may have failed before this script ran.
     addEventListener("load", checkIndex);
     retryButton.addEventListener("click", retryIndex);
-    field.addEventListener("keyup", retryIndex);
+    document.getElementById("mdbook-searchbar").addEventListener("keyup", retryIndex);
 })();

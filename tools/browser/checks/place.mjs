@@ -45,6 +45,14 @@ async function scrollOn(page, moves, seconds) {
 const readOn = (page, moves = 4) => scrollOn(page, moves, 20);
 const skim = (page) => scrollOn(page, 5, 1);
 
+/** Lets `seconds` pass, and then hides or shows the page, which a headless browser never does. */
+const hide = (page, isHidden, seconds) => page.evaluate(([value, milliseconds]) => {
+    const now = performance.now() + milliseconds;
+    performance.now = () => now;
+    Object.defineProperty(document, 'hidden', { value, configurable: true });
+    document.dispatchEvent(new Event('visibilitychange', { bubbles: true }));
+}, [isHidden, seconds * 1000]);
+
 /** Where the front page offers to continue, as seen in another tab. */
 async function leftOff(page, site) {
     const front = await page.context().newPage();
@@ -138,14 +146,23 @@ async function glanceElsewhere(page, site) {
 
     await visit(tab, site + CHAPTER);
     await skim(tab);
-    // A headless browser hides no tab.
-    await tab.evaluate(() => {
-        performance.now = () => 1e6;
-        Object.defineProperty(document, 'hidden', { value: true });
-        document.dispatchEvent(new Event('visibilitychange', { bubbles: true }));
-    });
-    await tab.close();
-    assert.match(await leftOff(page, site), /^05-three/, 'reading in a tab that is hidden and closed does not move the place');
+    await hide(tab, true, 20);
+    assert.match(await leftOff(page, site), /^05-three/, 'reading before the tab is hidden does not move the place');
+
+    await visit(tab, `${site}12-write-ahead-log.html`);
+    await skim(tab);
+    for (const expected of [/^05-three/, /^05-three/, /^12-write/]) {
+        await hide(tab, true, 4);
+        await hide(tab, false, 60);
+        assert.match(await leftOff(page, site), expected, 'the place does not follow the time in which the tab was visible');
+    }
+
+    await visit(tab, site + CHAPTER);
+    await tab.evaluate(() => { performance.now = () => 1e6; });
+    // End scrolls in steps, of which the first are too short to be a jump.
+    await tab.locator('body').dispatchEvent('keydown', { key: 'End' });
+    await scrollOn(tab, 4, 0);
+    assert.match(await leftOff(page, site), /^12-write/, 'the key End moves the place');
 }
 
 async function searchBesideARun(page, site) {
@@ -162,6 +179,23 @@ async function searchBesideARun(page, site) {
     assert.equal(new URL(page.url()).hash, run, 'going back from a result loses the run');
     await page.keyboard.press('Escape');
     await page.waitForURL((url) => url.search === '' && url.hash === run);
+}
+
+async function leaveTheSearchByKey(page, site) {
+    await visit(page, `${site}practice.html#q1.3`);
+    await page.locator('.live.ready').waitFor();
+    for (const key of ['Escape', 'Enter']) {
+        await page.keyboard.press('/');
+        await page.keyboard.type('quorum');
+        await page.locator('#mdbook-searchresults a').first().waitFor();
+        await page.keyboard.press(key);
+        if (key === 'Enter') {
+            await page.waitForURL((url) => url.searchParams.has('highlight'));
+            await page.goBack();
+        }
+        await page.evaluate(settled);
+        assert.equal(await page.evaluate(() => location.hash), '#q1.3', `${key} in the search loses the problem`);
+    }
 }
 
 const searchAndReturn = (name) => async (page, site) => {
@@ -289,6 +323,7 @@ export function jobs(folder, address, found) {
         ['after a search on a phone', searchAndReturn(CHAPTER), address, SHORT_PHONE],
         ['after a search in the tour', searchAndReturn('tour/log.html'), address, SHORT_PHONE],
         ['after a search in the playground', searchBesideARun, address, LAPTOP],
+        ['after a search beside a problem', leaveTheSearchByKey, address, LAPTOP],
         ['after a lecture', lectureIsNotLeftOff, address],
         ['moved sections', followMovedSections, address],
         ['contents and printer', contentsAndPrinter, address],
