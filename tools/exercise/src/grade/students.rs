@@ -68,7 +68,8 @@ pub(super) fn find(
 struct Class<'a> {
     list: Option<&'a ClassList>,
     options: &'a GradeOptions,
-    students: BTreeMap<String, Student<'static>>,
+    /// By their key, and whether it is Moodle's: a teacher's folder must not join a group's draft.
+    students: BTreeMap<(String, bool), Student<'static>>,
     notes: Vec<String>,
     problems: Vec<String>,
 }
@@ -170,6 +171,10 @@ impl Class<'_> {
             Some(it) => self.list.and_then(|list| list.row_of(it.platform, it.id)),
             None => self.row_called(name),
         };
+        let key = (
+            key,
+            sender.is_some_and(|it| it.platform == Platform::Moodle),
+        );
         let student = self.students.entry(key).or_insert_with(|| Student {
             is_one_person: row.is_some()
                 || self.options.is_single

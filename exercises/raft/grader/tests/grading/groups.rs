@@ -132,6 +132,13 @@ fn mail_from_one_member_counts_for_a_moodle_group_only_if_the_teacher_says_so() 
     }
     let teacher = grade(&[blue, draft, "Red"], [&drafts, ""], 0, &[]);
     assert!(!teacher.read("scores.csv").contains(draft));
+    let unnumbered = "Red_assignsubmission_file";
+    grade(
+        &[blue, unnumbered, "Red"],
+        [&drafts, ""],
+        0,
+        &["3 got a mark"],
+    );
     let unclear = ["whether Anna Berg is the work of all"];
     grade(
         &[blue, draft, "Red", "Anna Berg"],
@@ -187,7 +194,7 @@ fn a_copy_of_the_worksheets_groups_does_not_show_who_shares_mailed_work() {
     let list = worksheet("Standardgruppe", "Blue", ["", ""]);
     let list = list.replace("Submitted for grading", "No submission");
     let copy = "Name,Group\nAnna Berg,Standardgruppe\nBen Cole,Standardgruppe";
-    let (mail, doubt) = (["Anna Berg"], ["counts for one student", "1 got a mark"]);
+    let (mail, doubt) = (["Anna Berg"], ["\"Standardgruppe\", which may mean"]);
     let worded = format!("{copy}\nCy Dorn,Blue\nZoë Diaz,Blue");
     let list = list + "P 4,Zoë Diaz,No submission,Blue,,20,-\n";
     grade(&mail, [&list, &worded], 1, &doubt);

@@ -30,7 +30,7 @@ fn is_member_title(cell: &str) -> bool {
 }
 
 /// Whether a group's name has a number, unlike the placeholders `0` and `-1`.
-pub(super) fn is_numbered(label: &str) -> bool {
+fn is_numbered(label: &str) -> bool {
     label.contains(char::is_numeric) && label != "0" && !label.starts_with('-')
 }
 
@@ -127,6 +127,7 @@ pub(super) fn read(
     file: &[u8],
     list: Option<&ClassList>,
     students: &mut Vec<Student<'_>>,
+    has_worksheet: bool,
 ) -> Result<Vec<Group>, String> {
     let mut names = Names::new(list, students);
     let table = table(file, &names)?;
@@ -187,7 +188,7 @@ pub(super) fn read(
             absent.name, students[left].name
         ));
     }
-    check_labels(&groups, &names, students).map(|()| groups)
+    check_labels(&groups, &names, students, has_worksheet).map(|()| groups)
 }
 
 /// Makes groups from Canvas's export, which has each member with the exact name of their group.
@@ -227,7 +228,12 @@ fn unknown(cell: &str) -> String {
 }
 
 /// Refuses a name that may join strangers or separate partners, unless a submission confirms it.
-fn check_labels(groups: &[Group], names: &Names, students: &[Student<'_>]) -> Result<(), String> {
+fn check_labels(
+    groups: &[Group],
+    names: &Names,
+    students: &[Student<'_>],
+    has_worksheet: bool,
+) -> Result<(), String> {
     let is_worded = |it: &&Group| it.is_joined && !is_numbered(&it.label);
     let has_one_word = groups.iter().filter(is_worded).count() == 1;
     let has_row_per_student =
@@ -240,10 +246,12 @@ fn check_labels(groups: &[Group], names: &Names, students: &[Student<'_>]) -> Re
     {
         let Group { label, members, .. } = group;
         let is_outsider = names.called(label).iter().any(|it| !members.contains(it));
+        // A name that was copied from Moodle's worksheet may be "Default group" in any language.
+        let is_suspect = has_one_word || has_worksheet && group.has_files(students);
         let why = if is_outsider && label.contains(char::is_alphabetic) {
             "which also names a student outside that group. If they are a member, add them. \
              Otherwise, give the group another name"
-        } else if members.len() > 1 && (is_doubtful(label) || is_worded(&group) && has_one_word) {
+        } else if members.len() > 1 && (is_doubtful(label) || is_worded(&group) && is_suspect) {
             "which may mean \"no group\". If so, empty those cells, and give each of these \
              students a row. Otherwise, give the group a name such as \"Group 7\" that no other has"
         } else if members.len() == 1 && may_be_split && !is_doubtful(label) {

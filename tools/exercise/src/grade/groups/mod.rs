@@ -131,12 +131,13 @@ pub(super) fn assign_file(
     worksheet: &[Group],
 ) -> Result<(), String> {
     let mut seen = BTreeSet::new();
-    for (number, group) in (worksheet.len()..).zip(file::read(file, list, students)?) {
-        let is_namesake = |it: &Group| label_key(&it.label) == label_key(&group.label);
+    let groups = file::read(file, list, students, !worksheet.is_empty())?;
+    for (number, group) in (worksheet.len()..).zip(groups) {
         // A group without a submission may be Moodle's default, whose members work apart.
         let is_at_odds = |it: &&Group| {
-            let may_be_split = it.own.is_empty() && !is_namesake(it);
-            let is_part = may_be_split && group.members.is_subset(&it.members);
+            let is_whole =
+                label_key(&it.label) == label_key(&group.label) && group.has_files(students);
+            let is_part = it.own.is_empty() && !is_whole && group.members.is_subset(&it.members);
             it.members != group.members && !is_part && !it.all().is_disjoint(&group.all())
         };
         if let Some(Group { label, .. }) = worksheet.iter().find(is_at_odds) {
@@ -149,10 +150,7 @@ pub(super) fn assign_file(
         if let Some(twice) = group.all().into_iter().find(|it| !seen.insert(*it)) {
             return Err(format!("has \"{}\" in two groups", students[twice].name));
         }
-        // A copy of the worksheet's column says no more than the worksheet does.
-        let may_be_default = |it: &Group| is_namesake(it) && it.own.is_empty();
-        let is_copy = group.is_joined && worksheet.iter().any(may_be_default);
-        if group.has_files(students) && (!is_copy || file::is_numbered(&group.label)) {
+        if group.has_files(students) {
             for place in group.all() {
                 students[place].group = Some(number);
                 let is_in_doubt = group.is_joined && group.own.is_empty();
