@@ -68,7 +68,7 @@ pub(super) fn find(
 struct Class<'a> {
     list: Option<&'a ClassList>,
     options: &'a GradeOptions,
-    /// By their key, and whether it is Moodle's: a teacher's folder must not join a group's draft.
+    /// By their key, and whether they may be a Moodle draft, which a teacher's folder must not join.
     students: BTreeMap<(String, bool), Student<'static>>,
     notes: Vec<String>,
     problems: Vec<String>,
@@ -171,10 +171,8 @@ impl Class<'_> {
             Some(it) => self.list.and_then(|list| list.row_of(it.platform, it.id)),
             None => self.row_called(name),
         };
-        let key = (
-            key,
-            sender.is_some_and(|it| it.platform == Platform::Moodle),
-        );
+        let is_moodle = sender.is_some_and(|it| it.platform == Platform::Moodle);
+        let key = (key, is_moodle && self.list.is_some());
         let student = self.students.entry(key).or_insert_with(|| Student {
             is_one_person: row.is_some()
                 || self.options.is_single

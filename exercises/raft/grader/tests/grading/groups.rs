@@ -198,6 +198,8 @@ fn a_copy_of_the_worksheets_groups_does_not_show_who_shares_mailed_work() {
     let worded = format!("{copy}\nCy Dorn,Blue\nZoë Diaz,Blue");
     let list = list + "P 4,Zoë Diaz,No submission,Blue,,20,-\n";
     grade(&mail, [&list, &worded], 1, &doubt);
+    let part = "Name,Group\nAnna Berg,Standardgruppe";
+    grade(&mail, [&list, part], 0, &["1 got a mark"]);
     let [list, numbered] = [&*list, copy].map(|it| it.replace("Standardgruppe", "Pair 1"));
     grade(&mail, [&list, &numbered], 0, &["2 got a mark"]);
     let outdated = "Name,Group\nAnna Berg,Pair 1";

@@ -30,7 +30,7 @@ fn is_member_title(cell: &str) -> bool {
 }
 
 /// Whether a group's name has a number, unlike the placeholders `0` and `-1`.
-fn is_numbered(label: &str) -> bool {
+pub(super) fn is_numbered(label: &str) -> bool {
     label.contains(char::is_numeric) && label != "0" && !label.starts_with('-')
 }
 

@@ -133,10 +133,11 @@ pub(super) fn assign_file(
     let mut seen = BTreeSet::new();
     let groups = file::read(file, list, students, !worksheet.is_empty())?;
     for (number, group) in (worksheet.len()..).zip(groups) {
-        // A group without a submission may be Moodle's default, whose members work apart.
+        // A group without a submission may be Moodle's default, whose members work apart. Its name
+        // has no number.
+        let (label, is_real) = (label_key(&group.label), file::is_numbered(&group.label));
         let is_at_odds = |it: &&Group| {
-            let is_whole =
-                label_key(&it.label) == label_key(&group.label) && group.has_files(students);
+            let is_whole = is_real && label_key(&it.label) == label && group.has_files(students);
             let is_part = it.own.is_empty() && !is_whole && group.members.is_subset(&it.members);
             it.members != group.members && !is_part && !it.all().is_disjoint(&group.all())
         };
