@@ -105,8 +105,8 @@
             on("popstate", endStretch);
             on("pagehide", endStretch);
             on("visibilitychange", catchUp);
-            // The first frames of its scrolling would pass for reading.
-            on("keydown", ({ key }) => key === "End" && endStretch());
+            // The first frames of a jump to the end would pass for reading.
+            on("keydown", ({ key, metaKey }) => key === (metaKey ? "ArrowDown" : "End") && endStretch());
         }
     }
 })();

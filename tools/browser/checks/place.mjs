@@ -157,12 +157,14 @@ async function glanceElsewhere(page, site) {
         assert.match(await leftOff(page, site), expected, 'the place does not follow the time in which the tab was visible');
     }
 
-    await visit(tab, site + CHAPTER);
-    await tab.evaluate(() => { performance.now = () => 1e6; });
-    // End scrolls in steps, of which the first are too short to be a jump.
-    await tab.locator('body').dispatchEvent('keydown', { key: 'End' });
-    await scrollOn(tab, 4, 0);
-    assert.match(await leftOff(page, site), /^12-write/, 'the key End moves the place');
+    for (const press of [{ key: 'End' }, { key: 'ArrowDown', metaKey: true }]) {
+        await visit(tab, site + CHAPTER);
+        await tab.evaluate(() => { performance.now = () => 1e6; });
+        // These keys scroll in steps, of which the first are too short to be a jump.
+        await tab.locator('body').dispatchEvent('keydown', press);
+        await scrollOn(tab, 4, 0);
+        assert.match(await leftOff(page, site), /^12-write/, `a jump to the end with ${press.key} moves the place`);
+    }
 }
 
 async function searchBesideARun(page, site) {
