@@ -94,7 +94,6 @@ fn a_node_starts_only_once_and_only_from_its_own_file() {
 #[test]
 fn a_lost_record_stops_the_node_and_nothing_is_erased() {
     let dir = founded();
-    let path = dir.path().join("1.log");
     let first = record(header(1).len());
     let second = record(header(1).len() + first.len());
     let damaged = (0..first.len()).map(|at| {
@@ -102,10 +101,13 @@ fn a_lost_record_stops_the_node_and_nothing_is_erased() {
         records[at] ^= 0x80;
         records
     });
-    for records in damaged.chain([second.clone()]) {
+    for (case, records) in damaged.chain([second.clone()]).enumerate() {
+        // While another test starts a process, that process holds on to the previous case's lock.
+        let path = dir.path().join(format!("case-{case}.log"));
         let bytes = [header(1), records].concat();
         fs::write(&path, &bytes).unwrap();
-        assert!(refusal(1, &path).contains("lost"));
+        let refusal = refusal(1, &path);
+        assert!(refusal.contains("lost"), "{refusal}");
         assert_eq!(fs::read(&path).unwrap(), bytes);
     }
 }
