@@ -32,7 +32,9 @@ pub(super) fn match_rows(
     // Either all of Moodle's numbers are those of participants, or all are those of groups.
     let folders: Vec<_> = of(Platform::Moodle).map(|it| (&*it.name, it.row)).collect();
     let teams = list.teams(&folders)?;
-    let is_of_groups = !teams.is_empty() || !list.numbers_participants(&folders);
+    let labels: BTreeSet<_> = teams.keys().map(|it| names::in_file(it)).collect();
+    let is_of_groups = (folders.iter()).any(|it| labels.contains(&names::in_file(it.0)))
+        || !list.numbers_participants(&folders)?;
     for it in students.iter_mut().filter(|it| it.platform.is_some()) {
         it.row.take_if(|_| is_of_groups);
         it.is_draft = it.row.is_some_and(|row| list.is_unsubmitted(row));

@@ -43,11 +43,13 @@ pub(super) fn find(
         let failed = |why| Failure::Failed(format!("{} {why}", path.display()));
         worksheet = download::match_rows(list, &mut students).map_err(failed)?;
     }
-    if let Some(path) = &options.groups {
-        let assign = |file: &[u8]| groups::assign_file(file, class.list, &mut students, &worksheet);
-        class_list::read(path, assign)?;
-    }
-    (class.problems).extend(groups::assign_worksheet(&worksheet, &mut students));
+    let parse = |file: &[u8]| groups::of_file(file, class.list, &mut students, &worksheet);
+    let file = match &options.groups {
+        Some(path) => class_list::read(path, parse)?,
+        None => Vec::new(),
+    };
+    groups::assign(&worksheet, &file, &mut students);
+    (class.problems).extend(groups::unlisted(&worksheet, &file, &students));
     students.retain(|it| it.is_present() || it.group.is_some());
     students.sort_by_key(|it| it.group);
     if let Some(list) = class.list {

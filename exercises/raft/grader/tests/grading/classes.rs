@@ -165,11 +165,15 @@ impl Class {
     }
 
     fn files(&self, random: &mut StdRng) -> Vec<(String, &'static str)> {
-        let mut files = Vec::new();
+        let (mut files, has_copies) = (Vec::new(), random.random_bool(0.3));
         for it @ Student { id, name, .. } in &self.students {
             let file = match self.platform {
                 Platform::Moodle => {
                     format!("{}_{id}_assignsubmission_file/", name.replace('\'', ""))
+                }
+                Platform::MoodleGroups if has_copies => {
+                    let (group, name) = (self.groups[it.group].1, name.replace('\'', ""));
+                    format!("{group}-{name}_{id}_assignsubmission_file_/")
                 }
                 Platform::MoodleGroups => {
                     format!(
@@ -256,7 +260,10 @@ impl Class {
                 if place == 0 || !has_row_per_group {
                     file = file + "\n" + &label;
                 }
-                file = file + "," + &member.called(random);
+                // Only Moodle's worksheet can show that a member was forgotten.
+                if self.platform != Platform::MoodleGroups || random.random_bool(0.8) {
+                    file = file + "," + &member.called(random);
+                }
             }
         }
         file

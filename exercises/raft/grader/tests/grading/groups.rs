@@ -104,11 +104,11 @@ fn mail_from_one_member_counts_for_a_moodle_group_only_if_the_teacher_says_so() 
         &[blue, "Anna Berg"],
         [&list, ""],
         1,
-        &["not for all of \"Red\""],
+        &["may count for others in \"Red\""],
     );
     grade(
         &[blue, "Anna Berg"],
-        [&list, "Anna Berg"],
+        [&list, "Anna Berg,-\nBen Cole"],
         0,
         &["2 got a mark"],
     );
@@ -123,8 +123,9 @@ fn mail_from_one_member_counts_for_a_moodle_group_only_if_the_teacher_says_so() 
     let drafts = list.replace("Reopened", "Draft (not submitted)");
     let draft = "Red_0_assignsubmission_file";
     for (mail, groups, code, says) in [
-        ("Anna Berg", "", 1, "not for all of \"Red\""),
-        ("Anna Berg", "Anna Berg", 0, "2 got a mark"),
+        ("Anna Berg", "", 1, "may count for others in \"Red\""),
+        ("Anna Berg", "Anna Berg", 1, "--groups: Ben Cole."),
+        ("Anna Berg", "Anna Berg,-\nBen Cole", 0, "2 got a mark"),
         ("Anna Berg", "Anna Berg,Ben Cole", 0, "3 got a mark"),
         ("Red", "", 0, "3 got a mark"),
     ] {
@@ -183,7 +184,12 @@ fn mail_from_one_member_counts_for_a_moodle_group_only_if_the_teacher_says_so() 
             0,
             &["2 got a mark"],
         );
-        grade(&["Anna Berg"], [&list, ""], 1, &["not for all of \"Red\""]);
+        grade(
+            &["Anna Berg"],
+            [&list, ""],
+            1,
+            &["may count for others in \"Red\""],
+        );
         grade(&["Red"], [&list, ""], 0, &["2 got a mark"]);
         grade(&["Cy Dorn"], [&list, ""], 0, &["1 got a mark"]);
     }
@@ -199,11 +205,70 @@ fn a_copy_of_the_worksheets_groups_does_not_show_who_shares_mailed_work() {
     let list = list + "P 4,Zoë Diaz,No submission,Blue,,20,-\n";
     grade(&mail, [&list, &worded], 1, &doubt);
     let part = "Name,Group\nAnna Berg,Standardgruppe";
-    grade(&mail, [&list, part], 0, &["1 got a mark"]);
+    grade(&mail, [&list, part], 1, &["--groups: Ben Cole."]);
+    let english = list.replace("Standardgruppe", "Default group");
+    grade(&mail, [&english, ""], 1, &["--groups: Anna Berg."]);
+    grade(&mail, [&english, "Anna Berg,-"], 0, &["1 got a mark"]);
     let [list, numbered] = [&*list, copy].map(|it| it.replace("Standardgruppe", "Pair 1"));
     grade(&mail, [&list, &numbered], 0, &["2 got a mark"]);
     let outdated = "Name,Group\nAnna Berg,Pair 1";
     grade(&mail, [&list, outdated], 1, &["disagrees with"]);
+}
+
+#[test]
+fn a_file_cannot_leave_out_a_member_of_a_moodle_group_that_mailed_its_work() {
+    let list = worksheet("Red", "Red", ["", ""]).replace("Submitted for grading", "No submission");
+    let pair = "Group,Name\nGroup 7,Anna Berg\nGroup 7,Ben Cole";
+    for mail in ["Anna Berg", "Group 7"] {
+        grade(&[mail], [&list, pair], 1, &["--groups: Cy Dorn."]);
+        for (cy, says) in [("Group 7", "3 got a mark"), ("-", "2 got a mark")] {
+            grade(
+                &[mail],
+                [&list, &format!("{pair}\n{cy},Cy Dorn")],
+                0,
+                &[says],
+            );
+        }
+    }
+}
+
+#[test]
+fn moodles_groups_count_if_each_member_has_a_copy_of_the_folder() {
+    let list = worksheet("Pair 1", "Standardgruppe", ["", ""])
+        + "P 4,Zoë Diaz,No submission,Standardgruppe,,20,-\n";
+    let folders = [
+        "Pair 1-Anna Berg_1_assignsubmission_file_",
+        "Pair 1-Ben Cole_2_assignsubmission_file_",
+        "Cy Dorn",
+    ];
+    let copy = "Name,Group\nCy Dorn,Standardgruppe\nZoë Diaz,Standardgruppe";
+    for list in [list.replace(",Group,", ",Ryhmä,"), list] {
+        grade(&folders[..2], [&list, ""], 0, &["2 got a mark"]);
+        for (groups, code, says) in [
+            ("", 1, "may count for others"),
+            (copy, 1, "\"Standardgruppe\", which may mean"),
+            ("Anna Berg,Cy Dorn", 1, "disagrees with"),
+            ("Cy Dorn,Zoë Diaz", 0, "4 got a mark"),
+        ] {
+            grade(&folders, [&list, groups], code, &[says]);
+        }
+    }
+}
+
+#[test]
+fn a_moodle_folders_number_counts_only_if_the_names_confirm_it() {
+    let list = "Identifier,Full name,Status,Grade,Maximum grade,Last modified (grade)\n\
+                P 1,Zoë Müller,Submitted for grading,,20,-\n\
+                P 2,Ann Li,Submitted for grading,,20,-\nP 3,Joann Li,No submission,,20,-\n";
+    for (names, code, says) in [
+        (["Zo├½ M├╝ller", "Ann L├¡"], 0, "2 got a mark"),
+        (["Müller Zoë", "Li Ann"], 0, "2 got a mark"),
+        (["Team A", "Team B"], 1, "no submission, such as Team A"),
+        (["Zoë Müller", "Joann Li"], 1, "\"Joann Li\" to \"Ann Li\""),
+    ] {
+        let folders = [1, 2].map(|id| format!("{}_{id}_assignsubmission_file", names[id - 1]));
+        grade(&[&folders[0], &folders[1]], [list, ""], code, &[says]);
+    }
 }
 
 #[test]

@@ -6,7 +6,6 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use unicode_normalization::UnicodeNormalization as _;
 
-use super::status::Status;
 use super::{ClassList, moodle};
 use crate::grade::names::{Platform, Sender, in_file};
 
@@ -90,10 +89,19 @@ impl ClassList {
         let (header, grade) = (self.header(), self.assignment.column);
         let names: BTreeSet<_> = folders.iter().map(|it| in_file(it.0)).collect();
         let team = |row: usize, column: usize| in_file(self.sheet.rows[row].cell(column));
-        // If all work came by mail, no folder can show which column has the groups.
-        let is_used = |column: &usize| {
-            (self.students()).any(|it| names.is_empty() || names.contains(&team(it.0, *column)))
+        let has_folder = |column| {
+            self.students()
+                .any(|it| names.contains(&team(it.0, column)))
         };
+        // Up to version 4.0, each member gets a copy of the group's folder: `Red-Anna Berg`.
+        let has_copy = |column| {
+            let mut prefixes = folders
+                .iter()
+                .filter_map(|it| Some((it.0, team(it.1?, column) + "-")));
+            prefixes.any(|(name, prefix)| prefix != "-" && in_file(name).starts_with(&prefix))
+        };
+        // If all work came by mail, no folder can show which column has the groups.
+        let is_used = |it: &usize| names.is_empty() || has_folder(*it) || has_copy(*it);
         let titled = (0..header.len()).filter(|it| moodle::is_group(&header[*it]));
         let may_be_untitled =
             !names.is_empty() || self.layout.status.is_some() && !moodle::is_english(header);
@@ -110,6 +118,7 @@ impl ClassList {
         };
         if let Some((name, _)) = folders.iter().find(is_doubtful)
             && !moodle::is_group(&header[column])
+            && has_folder(column)
         {
             return Err(format!(
                 "does not tell whether the folder of \"{name}\" is a student's, or that of a group \
@@ -126,29 +135,44 @@ impl ClassList {
 
     /// Whether the numbers of Moodle's folders are those of participants. A worksheet without groups
     /// does not prove that, since it may have lost that column or be another assignment's.
-    pub(crate) fn numbers_participants(&self, folders: &Folders<'_>) -> bool {
-        let listed: Vec<_> = folders
-            .iter()
-            .filter_map(|it| Some((it.0, it.1?)))
-            .collect();
-        let named = listed.iter().filter(|it| self.is_named(it.0, it.1));
-        // Names may be garbled or hidden, but then the folders are exactly those that Moodle shows.
-        let shown = self.students().filter(|it| match self.status(it.0) {
-            Status::Draft => listed.iter().any(|folder| folder.1 == it.0),
-            status => status == Status::Awaiting,
-        });
-        let mut rows: Vec<_> = folders.iter().map(|it| it.1).collect();
-        rows.sort_unstable();
-        2 * named.count() >= listed.len() || shown.map(|it| Some(it.0)).eq(rows)
+    pub(crate) fn numbers_participants(&self, folders: &Folders<'_>) -> Result<bool, String> {
+        let listed = folders.iter().filter_map(|it| Some((it.0, it.1?)));
+        let named = listed.clone().filter(|it| self.is_named(it.0, it.1));
+        if 2 * named.count() < listed.clone().count() {
+            return Ok(false);
+        }
+        let names: BTreeSet<_> = self.students().map(|it| key(&self.name(it.0))).collect();
+        for (folder, row) in listed {
+            let (whole, own) = (key(folder), self.name(row));
+            // A group's name may come first, and one student's name may end with another's.
+            let mut ends = whole.char_indices().map(|it| &whole[it.0..]);
+            if (ends.find(|it| names.contains(*it))).is_some_and(|it| it != key(&own)) {
+                return Err(format!(
+                    "gives the number in the folder of \"{folder}\" to \"{own}\". Download both \
+                     again from the same assignment, and name your own folders after logins"
+                ));
+            }
+        }
+        Ok(true)
     }
 
-    /// Whether Moodle's folder has this row's name, to which a site may add a login or a group. With
-    /// anonymous marking, it has the word "Participant" instead.
+    /// Whether Moodle's folder has each word of this row's name, to which a site may add a login or
+    /// a group. With anonymous marking, it has the word "Participant" instead.
     fn is_named(&self, folder: &str, row: usize) -> bool {
-        let word = self.sheet.rows[row]
-            .cell(0)
-            .trim_end_matches(char::is_numeric);
-        let [folder, name, word] = [folder, &self.name(row), word].map(|it| folded(&in_file(it)));
-        !name.is_empty() && folder.contains(&name) || folder.ends_with(&word)
+        let (folder, name) = (key(folder), in_file(&self.name(row)));
+        // An archive or a spreadsheet may garble all other letters.
+        let ascii = |it: &str| it.replace(|it: char| !it.is_ascii_alphabetic(), "");
+        let is_found = |word: String| {
+            folder.contains(&word)
+                || !ascii(&word).is_empty() && ascii(&folder).contains(&ascii(&word))
+        };
+        let identifier = self.sheet.rows[row].cell(0);
+        !name.is_empty() && name.split(' ').map(folded).all(is_found)
+            || folder.ends_with(&key(identifier.trim_end_matches(char::is_numeric)))
     }
+}
+
+/// What a name in the worksheet and the name of its folder have in common.
+fn key(name: &str) -> String {
+    folded(&in_file(name))
 }

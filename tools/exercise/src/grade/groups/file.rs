@@ -127,7 +127,7 @@ pub(super) fn read(
     file: &[u8],
     list: Option<&ClassList>,
     students: &mut Vec<Student<'_>>,
-    has_worksheet: bool,
+    worksheet: &[Group],
 ) -> Result<Vec<Group>, String> {
     let mut names = Names::new(list, students);
     let table = table(file, &names)?;
@@ -188,7 +188,7 @@ pub(super) fn read(
             absent.name, students[left].name
         ));
     }
-    check_labels(&groups, &names, students, has_worksheet).map(|()| groups)
+    check_labels(&groups, &names, students, worksheet).map(|()| groups)
 }
 
 /// Makes groups from Canvas's export, which has each member with the exact name of their group.
@@ -232,7 +232,7 @@ fn check_labels(
     groups: &[Group],
     names: &Names,
     students: &[Student<'_>],
-    has_worksheet: bool,
+    worksheet: &[Group],
 ) -> Result<(), String> {
     let is_worded = |it: &&Group| it.is_joined && !is_numbered(&it.label);
     let has_one_word = groups.iter().filter(is_worded).count() == 1;
@@ -247,7 +247,9 @@ fn check_labels(
         let Group { label, members, .. } = group;
         let is_outsider = names.called(label).iter().any(|it| !members.contains(it));
         // A name that was copied from Moodle's worksheet may be "Default group" in any language.
-        let is_suspect = has_one_word || has_worksheet && group.has_files(students);
+        let may_be_default = |it: &Group| it.may_be_default && members.is_subset(&it.members);
+        let is_suspect = has_one_word
+            || !group.mail(students).is_empty() && worksheet.iter().any(may_be_default);
         let why = if is_outsider && label.contains(char::is_alphabetic) {
             "which also names a student outside that group. If they are a member, add them. \
              Otherwise, give the group another name"

@@ -23,6 +23,8 @@ pub(super) struct Group {
     own: BTreeSet<usize>,
     /// Whether only a name that a teacher has typed into several rows makes this a group.
     is_joined: bool,
+    /// Whether this may be Moodle's default group, whose members need not know each other.
+    may_be_default: bool,
 }
 
 impl Group {
@@ -34,32 +36,11 @@ impl Group {
         self.all().iter().any(|it| students[*it].is_present())
     }
 
-    /// Lets mailed work take the place of the group's draft. Only a group's number shows that its
-    /// members share mail, because Moodle's students without a group have a folder too.
-    fn admit_mail(&mut self, list: &ClassList, students: &mut [Student<'_>]) -> Result<(), String> {
-        let mut mail = self.all();
-        mail.retain(|it| students[*it].platform.is_none() && students[*it].has_handed_in());
-        let upload = (self.own.iter().copied()).find(|it| students[*it].platform.is_some());
-        let mut rows = self.members.iter().filter_map(|it| students[*it].row);
-        let is_draft = rows.any(|row| list.is_unsubmitted(row));
-        match upload {
-            Some(draft) if is_draft && !mail.is_empty() => {
-                self.own.remove(&draft);
-                students[draft] = Student::default();
-            }
-            Some(it) if students[it].platform_id.parse::<NonZeroU64>().is_ok() => return Ok(()),
-            _ => {}
-        }
-        match (mail.difference(&self.own).next(), self.own.first()) {
-            (Some(&mail), Some(&shared)) if self.members.len() > 1 => Err(format!(
-                "does not tell whether {} is the work of all of \"{}\". If so, move it into {shared}. \
-                 If not, replace {shared} with a folder for each member, with their name and work",
-                students[mail].id,
-                self.label,
-                shared = students[shared].id
-            )),
-            _ => Ok(()),
-        }
+    /// The work that the teacher has added to the download.
+    fn mail(&self, students: &[Student<'_>]) -> BTreeSet<usize> {
+        let is_mail =
+            |it: &usize| students[*it].platform.is_none() && students[*it].has_handed_in();
+        self.all().into_iter().filter(is_mail).collect()
     }
 }
 
@@ -118,27 +99,48 @@ pub(super) fn of_worksheet(
     let mut groups: Vec<_> = teams.iter().map(group).collect();
     claim(&mut groups, students, str::to_owned)?;
     for group in &mut groups {
-        group.admit_mail(list, students)?;
+        let upload = (group.own.iter().copied()).find(|it| students[*it].platform.is_some());
+        // The default group's name is translated, but neither it nor its folder has a number.
+        group.may_be_default = match upload {
+            Some(it) => students[it].platform_id.parse::<NonZeroU64>().is_err(),
+            None => !file::is_numbered(&group.label),
+        };
+        let mail = group.mail(students);
+        let is_draft = (teams[&*group.label].iter()).any(|row| list.is_unsubmitted(*row));
+        if let Some(draft) = upload.filter(|_| is_draft && !mail.is_empty()) {
+            group.own.remove(&draft);
+            students[draft] = Student::default();
+        }
+        if let Some((&mail, &shared)) = mail.difference(&group.own).next().zip(group.own.first())
+            && group.may_be_default
+            && group.members.len() > 1
+        {
+            return Err(format!(
+                "does not tell whether {} is the work of all of \"{}\". If so, move it into {shared}. \
+                 If not, replace {shared} with a folder for each member, with their name and work",
+                students[mail].id,
+                group.label,
+                shared = students[shared].id
+            ));
+        }
     }
     Ok(groups)
 }
 
-/// Numbers the groups of a teacher's file, which must agree with those of the `worksheet`.
-pub(super) fn assign_file(
+/// The groups of a teacher's file, which must agree with those of the `worksheet`.
+pub(super) fn of_file(
     file: &[u8],
     list: Option<&ClassList>,
     students: &mut Vec<Student<'_>>,
     worksheet: &[Group],
-) -> Result<(), String> {
+) -> Result<Vec<Group>, String> {
     let mut seen = BTreeSet::new();
-    let groups = file::read(file, list, students, !worksheet.is_empty())?;
-    for (number, group) in (worksheet.len()..).zip(groups) {
-        // A group without a submission may be Moodle's default, whose members work apart. Its name
-        // has no number.
-        let (label, is_real) = (label_key(&group.label), file::is_numbered(&group.label));
+    let groups = file::read(file, list, students, worksheet)?;
+    for group in &groups {
         let is_at_odds = |it: &&Group| {
-            let is_whole = is_real && label_key(&it.label) == label && group.has_files(students);
-            let is_part = it.own.is_empty() && !is_whole && group.members.is_subset(&it.members);
+            let may_split =
+                it.own.is_empty() && (it.may_be_default || group.mail(students).is_empty());
+            let is_part = may_split && group.members.is_subset(&it.members);
             it.members != group.members && !is_part && !it.all().is_disjoint(&group.all())
         };
         if let Some(Group { label, .. }) = worksheet.iter().find(is_at_odds) {
@@ -151,36 +153,48 @@ pub(super) fn assign_file(
         if let Some(twice) = group.all().into_iter().find(|it| !seen.insert(*it)) {
             return Err(format!("has \"{}\" in two groups", students[twice].name));
         }
-        if group.has_files(students) {
-            for place in group.all() {
-                students[place].group = Some(number);
-                let is_in_doubt = group.is_joined && group.own.is_empty();
-                students[place].joined_by = is_in_doubt.then(|| group.label.clone());
-            }
-        }
     }
-    Ok(())
+    Ok(groups)
 }
 
-/// Numbers Moodle's groups that have a submission. The other names may stand for "no group", so
-/// this returns a problem for mailed work from one of their members.
-pub(super) fn assign_worksheet(worksheet: &[Group], students: &mut [Student<'_>]) -> Vec<String> {
-    let mut problems = Vec::new();
-    for (number, group) in worksheet.iter().enumerate() {
+/// Numbers the groups that share work. The worksheet shows that only by a group's submission.
+pub(super) fn assign(worksheet: &[Group], file: &[Group], students: &mut [Student<'_>]) {
+    let mut groups: Vec<_> = worksheet.iter().filter(|it| !it.own.is_empty()).collect();
+    groups.extend(file.iter().filter(|it| it.has_files(students)));
+    for (number, group) in groups.into_iter().enumerate().rev() {
         for place in group.all() {
-            let student = &mut students[place];
-            if !group.own.is_empty() {
-                (student.group, student.joined_by) = (Some(number), None);
-            } else if student.is_present() && student.group.is_none() && group.members.len() > 1 {
-                let (id, label) = (&student.id, &group.label);
-                problems.push(format!(
-                    "{id} counts for one student, and not for all of \"{label}\". Give --groups a \
-                     file with a row of those whose work it is, and \"-\" beside one who works alone"
-                ));
-            }
+            let is_in_doubt = group.is_joined && group.own.is_empty();
+            students[place].group = Some(number);
+            students[place].joined_by = is_in_doubt.then(|| group.label.clone());
         }
     }
-    problems
+}
+
+/// Reports mailed work in a Moodle group without a submission, unless the `file` has every member.
+pub(super) fn unlisted(
+    worksheet: &[Group],
+    file: &[Group],
+    students: &[Student<'_>],
+) -> Vec<String> {
+    let listed: BTreeSet<_> = file.iter().flat_map(Group::all).collect();
+    let problem = |group @ Group { label, members, .. }: &Group| {
+        let parts = file.iter().filter(|it| !it.members.is_disjoint(members));
+        let mail: Vec<_> = (parts.chain([group]).flat_map(|it| it.mail(students))).collect();
+        let id = &students[*mail.first()?].id;
+        // This name leaves no doubt that the others are not the sender's partners.
+        let is_needed = |it: &&usize| label != "Default group" || mail.contains(it);
+        let missing = members.difference(&listed).filter(is_needed);
+        let missing: Vec<_> = missing.map(|it| &*students[*it].name).collect();
+        (group.own.is_empty() && members.len() > 1 && !missing.is_empty()).then(|| {
+            format!(
+                "{id} may count for others in \"{label}\". Add these students to a file for \
+                 --groups: {}. Put those who share work into one row. Give anyone else a row with \
+                 \"-\" beside the name",
+                missing.join("; ")
+            )
+        })
+    };
+    worksheet.iter().filter_map(problem).collect()
 }
 
 /// The groups among `students`. Somebody who works alone is a group of one.
