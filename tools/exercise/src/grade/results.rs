@@ -51,8 +51,8 @@ pub(super) fn prepare(all: &mut Submissions<'_>, options: &GradeOptions) -> Resu
         return Err(Failure::Failed(format!(
             "no submission, such as {}, belongs to a row of the class list, which needs its \
              id in \"{}\". Download both again from the same assignment, and do not edit the \
-             list. Name your own folders after the students' logins. Groups that the list does \
-             not have need --groups. Canvas's anonymous grading is not supported",
+             list. Name your own folders after logins, mail addresses or full names in it. Groups \
+             that the list does not have need --groups. Canvas's anonymous grading is not supported",
             table::shown(&first.id),
             list.key()
         )));
@@ -76,7 +76,8 @@ pub(super) fn prepare(all: &mut Submissions<'_>, options: &GradeOptions) -> Resu
             None => &format!(
                 "matches no row of the class list, or several, so its mark is only in scores.csv. \
                  Export the list again, with its column \"{}\" unedited, or name the folder \
-                 after a login. A group that the list does not have needs --groups",
+                 after a login, mail address or full name in it. A group that the list does not \
+                 have needs --groups",
                 list.key()
             ),
             Some(_) if is_shared() => "shares its row with another submission. Keep only one",

@@ -203,7 +203,7 @@ fn every_submission_ends_as_a_mark_or_as_a_named_problem_in_any_language() {
                 &[own, "ben/run.sh"],
                 "0",
                 0,
-                "1 more have work by mail or from a partner. 2 got",
+                "1 more have work of their own or a partner's. 2 got",
             ),
             (
                 [reopened, "2 May", "Ja"],

@@ -131,6 +131,8 @@ fn mail_from_one_member_counts_for_a_moodle_group_only_if_the_teacher_says_so() 
     ] {
         grade(&[blue, draft, mail], [&drafts, groups], code, &[says]);
     }
+    let (numbered, whole) = ("Red_7_assignsubmission_file", "Put the whole group");
+    grade(&[blue, numbered, "Anna Berg"], [&drafts, ""], 1, &[whole]);
     let teacher = grade(&[blue, draft, "Red"], [&drafts, ""], 0, &[]);
     assert!(!teacher.read("scores.csv").contains(draft));
     let unnumbered = "Red_assignsubmission_file";
@@ -163,7 +165,6 @@ fn mail_from_one_member_counts_for_a_moodle_group_only_if_the_teacher_says_so() 
     let says = ["not the submission: P 1 Anna Berg; P 2", "3 got a mark"];
     grade(&[blue, &moved], pair, 0, &says);
     grade(&[blue], pair, 1, &["2 NO MARK, submitted, but"]);
-    let numbered = "Red_7_assignsubmission_file";
     grade(
         &[blue, numbered, "Anna Berg"],
         [&shared, ""],
@@ -243,7 +244,11 @@ fn moodles_groups_count_if_each_member_has_a_copy_of_the_folder() {
     ];
     let copy = "Name,Group\nCy Dorn,Standardgruppe\nZoë Diaz,Standardgruppe";
     for list in [list.replace(",Group,", ",Ryhmä,"), list] {
-        grade(&folders[..2], [&list, ""], 0, &["2 got a mark"]);
+        let teacher = grade(&folders[..2], [&list, ""], 0, &["2 got a mark"]);
+        let page = |at: usize| teacher.page(folders[at].trim_end_matches('_'));
+        assert_eq!(page(0), page(1));
+        let moved = list.replacen("Pair 1", "Pair 2", 1);
+        grade(&folders[..2], [&moved, ""], 1, &["has another group for"]);
         for (groups, code, says) in [
             ("", 1, "may count for others"),
             (copy, 1, "\"Standardgruppe\", which may mean"),
@@ -259,16 +264,27 @@ fn moodles_groups_count_if_each_member_has_a_copy_of_the_folder() {
 fn a_moodle_folders_number_counts_only_if_the_names_confirm_it() {
     let list = "Identifier,Full name,Status,Grade,Maximum grade,Last modified (grade)\n\
                 P 1,Zoë Müller,Submitted for grading,,20,-\n\
-                P 2,Ann Li,Submitted for grading,,20,-\nP 3,Joann Li,No submission,,20,-\n";
+                P 2,Ann Li,Submitted for grading,,20,-\nP 3,Joann Li,No submission,,20,-\n\
+                P 4,Li Ann,No submission,,20,-\n";
     for (names, code, says) in [
         (["Zo├½ M├╝ller", "Ann L├¡"], 0, "2 got a mark"),
         (["Müller Zoë", "Li Ann"], 0, "2 got a mark"),
         (["Team A", "Team B"], 1, "no submission, such as Team A"),
         (["Zoë Müller", "Joann Li"], 1, "\"Joann Li\" to \"Ann Li\""),
+        (["Zoë Müller", "Tom Xu"], 1, "\"Tom Xu\" to \"Ann Li\""),
     ] {
         let folders = [1, 2].map(|id| format!("{}_{id}_assignsubmission_file", names[id - 1]));
         grade(&[&folders[0], &folders[1]], [list, ""], code, &[says]);
     }
+}
+
+#[test]
+fn a_partner_with_an_empty_cell_in_blackboard_is_not_counted_as_submitted() {
+    let list = "Last Name,First Name,Username,Raft [Total Pts: 5 Score] |9\n\
+                Berg,Anna,anna,Needs Grading\nCole,Ben,ben,\nDorn,Cy,cy,3\n";
+    let folder = ["Raft_Red_attempt_2026-12-01-09-00-00_all"];
+    let says = ["shows 2 of 3 students as submitted, and 1 more", "3 got"];
+    grade(&folder, [list, "Group,A,B,C\nRed,anna,ben,cy"], 0, &says);
 }
 
 #[test]

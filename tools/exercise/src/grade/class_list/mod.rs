@@ -1,5 +1,6 @@
 //! The class list that Canvas, Moodle or Blackboard exports, and imports again with marks.
 
+mod folders;
 mod layout;
 mod moodle;
 mod people;

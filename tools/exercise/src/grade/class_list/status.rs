@@ -73,7 +73,11 @@ impl ClassList {
             .filter(|it| self.status(**it) == Status::Awaiting);
         let words: BTreeSet<_> = awaiting.map(|it| self.state(*it)).collect();
         let is_submitted = |row: &usize| match (self.status(*row), self.state(*row)) {
-            (Status::Unknown, _) => uploads.contains(row),
+            // In Blackboard, a mark hides the status, but an empty cell does not.
+            (Status::Unknown, _) => {
+                let cell = self.sheet.rows[*row].cell(self.assignment.column);
+                uploads.contains(row) && (words.is_empty() || !cell.is_empty())
+            }
             (Status::Awaiting, state) => {
                 words.is_empty() || words.contains(state) || SUBMITTED.contains(&state)
             }

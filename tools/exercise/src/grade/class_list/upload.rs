@@ -149,7 +149,7 @@ impl ClassList {
         } else if others == 0 {
             format!("{submitted}.")
         } else {
-            format!("{submitted}, and {others} more have work by mail or from a partner.")
+            format!("{submitted}, and {others} more have work of their own or a partner's.")
         }
     }
 

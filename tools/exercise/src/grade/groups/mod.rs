@@ -9,7 +9,7 @@ use unicode_normalization::UnicodeNormalization as _;
 
 use super::class_list::ClassList;
 use super::handed_in::Student;
-use super::names::in_file;
+use super::names::{in_file, is_copy};
 use super::scores::Score;
 use super::versions;
 
@@ -34,6 +34,12 @@ impl Group {
 
     fn has_files(&self, students: &[Student<'_>]) -> bool {
         self.all().iter().any(|it| students[*it].is_present())
+    }
+
+    /// The platform's submissions that are the group's own, and not a member's copy.
+    fn uploads(&self, students: &[Student<'_>]) -> impl Iterator<Item = usize> {
+        let own = self.own.difference(&self.members).copied();
+        own.filter(|it| students[*it].platform.is_some())
     }
 
     /// The work that the teacher has added to the download.
@@ -68,11 +74,14 @@ fn claim(
             let student = &students[*it];
             let is_free =
                 student.row.is_none() || student.platform.is_none() && group.members.contains(it);
-            names[*it] == label && is_free && student.is_present()
+            let has_copy = group.members.contains(it)
+                && student.platform.is_some()
+                && student.has_handed_in()
+                && is_copy(&student.name, &group.label);
+            names[*it] == label && is_free && student.is_present() || has_copy
         };
         group.own = (0..students.len()).filter(is_own).collect();
-        let uploads = group.own.iter().filter_map(|it| students[*it].platform);
-        if uploads.count() > 1 || !group.own.iter().all(|it| claimed.insert(*it)) {
+        if group.uploads(students).count() > 1 || !group.own.iter().all(|it| claimed.insert(*it)) {
             return Err(format!(
                 "has \"{}\", and another group whose files have the same name. Give one of them \
                  another name on the platform, and download everything again",
@@ -99,7 +108,7 @@ pub(super) fn of_worksheet(
     let mut groups: Vec<_> = teams.iter().map(group).collect();
     claim(&mut groups, students, str::to_owned)?;
     for group in &mut groups {
-        let upload = (group.own.iter().copied()).find(|it| students[*it].platform.is_some());
+        let upload = group.uploads(students).next();
         // The default group's name is translated, but neither it nor its folder has a number.
         group.may_be_default = match upload {
             Some(it) => students[it].platform_id.parse::<NonZeroU64>().is_err(),
@@ -185,11 +194,16 @@ pub(super) fn unlisted(
         let is_needed = |it: &&usize| label != "Default group" || mail.contains(it);
         let missing = members.difference(&listed).filter(is_needed);
         let missing: Vec<_> = missing.map(|it| &*students[*it].name).collect();
+        let how = if group.may_be_default {
+            "Put those who share work into one row. Give anyone else a row with \"-\" beside the name"
+        } else {
+            "Put the whole group into one row. If the sender has left it, first take them out of it \
+             in Moodle, and download everything again"
+        };
         (group.own.is_empty() && members.len() > 1 && !missing.is_empty()).then(|| {
             format!(
                 "{id} may count for others in \"{label}\". Add these students to a file for \
-                 --groups: {}. Put those who share work into one row. Give anyone else a row with \
-                 \"-\" beside the name",
+                 --groups: {}. {how}",
                 missing.join("; ")
             )
         })
