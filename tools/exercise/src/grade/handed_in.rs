@@ -33,8 +33,8 @@ pub(crate) struct Student<'a> {
     pub(super) is_draft: bool,
     /// A number that the members of a group share.
     pub(super) group: Option<usize>,
-    /// The group's name, if nothing else says that its members work together.
-    pub(super) joined_by: Option<String>,
+    /// The note that leaves the group's mark open if its members' work differs.
+    pub(super) if_different: Option<String>,
     /// The start of the name of the student's feedback page, which tells a platform whose it is.
     pub(super) address: String,
     /// The latest attempt in Blackboard, even if it has no file.

@@ -10,12 +10,17 @@ const CANVAS: &str = "Student,ID,SIS Login ID,Section,Raft (9)\nPoints Possible,
                       \"Berg, Anna\",1001,aberg,A,\n\"Cole, Ben\",1002,bcole,A,\n\
                       \"Dorn, Cy\",1003,cdorn,A,\n\"Diaz, Zoë\",1004,zdiaz,A,\n";
 
+/// What tells the work in a folder from other work. Copies of a group's folder have the same.
+fn work(folder: &str) -> &str {
+    folder.split_once('-').map_or(folder, |it| it.0)
+}
+
 /// Grades a `run.sh` in each of the `folders`, with the class list and the groups that are not empty.
 #[track_caller]
 fn grade(folders: &[&str], [list, groups]: [&str; 2], code: i32, says: &[&str]) -> Teacher {
     let files = folders
         .iter()
-        .map(|it| (format!("{it}/run.sh"), format!("{QUITS}: '{it}'")));
+        .map(|it| (format!("{it}/run.sh"), format!("{QUITS}: '{}'", work(it))));
     let files: Vec<_> = files.collect();
     let teacher = Teacher::of(&files.iter().map(|it| (&*it.0, &*it.1)).collect::<Vec<_>>());
     let mut grader = teacher.command("class", &[]);
@@ -154,6 +159,12 @@ fn mail_from_one_member_counts_for_a_moodle_group_only_if_the_teacher_says_so() 
     for groups in ["", "Name,Group\nAnna Berg,Red\nBen Cole,Red"] {
         grade(&[blue, draft, "Anna Berg"], [&shared, groups], 1, &unclear);
     }
+    grade(
+        &[blue, draft, "Red/Anna Berg"],
+        [&shared, ""],
+        0,
+        &["3 got"],
+    );
     let (moved, apart) = (format!("Ben Cole/{draft}"), "Anna Berg,-\nBen Cole,-");
     grade(
         &[blue, &moved, "Anna Berg"],
@@ -247,8 +258,10 @@ fn moodles_groups_count_if_each_member_has_a_copy_of_the_folder() {
         let teacher = grade(&folders[..2], [&list, ""], 0, &["2 got a mark"]);
         let page = |at: usize| teacher.page(folders[at].trim_end_matches('_'));
         assert_eq!(page(0), page(1));
-        let moved = list.replacen("Pair 1", "Pair 2", 1);
-        grade(&folders[..2], [&moved, ""], 1, &["has another group for"]);
+        let moved = [folders[0], "Pair 2-Ben Cole_2_assignsubmission_file_"];
+        grade(&moved, [&list, ""], 1, &["should be equal", "0 got a mark"]);
+        let namesakes = list.replace("Standardgruppe", "Pair 1");
+        grade(&folders[..2], [&namesakes, ""], 0, &["2 got a mark"]);
         for (groups, code, says) in [
             ("", 1, "may count for others"),
             (copy, 1, "\"Standardgruppe\", which may mean"),

@@ -24,12 +24,11 @@ impl ClassList {
                 .any(|it| names.contains(&team(it.0, column)))
         };
         let listed = folders.iter().filter_map(|it| Some((it.0, it.1?)));
-        let fits =
-            |(name, row): (_, usize), column| is_copy(name, self.sheet.rows[row].cell(column));
-        // If all work came by mail, no folder can show which column has the groups.
-        let is_used = |&column: &usize| {
-            names.is_empty() || has_folder(column) || listed.clone().any(|it| fits(it, column))
+        let has_copy = |column| {
+            (listed.clone()).any(|(name, row)| is_copy(name, self.sheet.rows[row].cell(column)))
         };
+        // If all work came by mail, no folder can show which column has the groups.
+        let is_used = |it: &usize| names.is_empty() || has_folder(*it) || has_copy(*it);
         let titled = (0..header.len()).filter(|it| moodle::is_group(&header[*it]));
         let may_be_untitled =
             !names.is_empty() || self.layout.status.is_some() && !moodle::is_english(header);
@@ -40,14 +39,6 @@ impl ClassList {
         let Some(column) = titled.chain(placed).find(|it| is_moodle && is_used(it)) else {
             return Ok(teams);
         };
-        if let Some((name, _)) = listed.clone().find(|it| !fits(*it, column))
-            && !has_folder(column)
-        {
-            return Err(format!(
-                "has another group for the folder of \"{name}\". Put each student into the group \
-                 that they worked in, and download everything again"
-            ));
-        }
         // Under another title, a teacher may have listed each student's partner.
         let is_doubtful = |&(name, row): &(&str, usize)| {
             self.is_named(name, row) && team(row, column) != in_file(name)
@@ -73,12 +64,12 @@ impl ClassList {
     /// does not prove that, since it may have lost that column or be another assignment's.
     pub(crate) fn numbers_participants(&self, folders: &Folders<'_>) -> Result<bool, String> {
         let listed = folders.iter().filter_map(|it| Some((it.0, it.1?)));
-        let named = listed.clone().filter(|it| self.is_named(it.0, it.1));
-        if 2 * named.count() < listed.clone().count() {
+        let confirmed = listed.clone().filter(|it| self.is_named(it.0, it.1));
+        if 2 * confirmed.count() < listed.clone().count() {
             return Ok(false);
         }
         let names: BTreeSet<_> = self.students().map(|it| key(&self.name(it.0))).collect();
-        let letters = |name: &str| BinaryHeap::from_iter(name.chars()).into_sorted_vec();
+        let letters = |name: &str| name.chars().collect::<BinaryHeap<_>>().into_sorted_vec();
         for (folder, row) in listed {
             let (whole, own) = (key(folder), in_file(&self.name(row)));
             // A group's name may come first, and a site may put the last name before the first.

@@ -48,6 +48,22 @@ impl Group {
             |it: &usize| students[*it].platform.is_none() && students[*it].has_handed_in();
         self.all().into_iter().filter(is_mail).collect()
     }
+
+    /// The note for members whose work differs, if that puts the group in doubt.
+    fn if_different(&self, students: &[Student<'_>]) -> Option<String> {
+        let advice = if self.is_joined && self.own.is_empty() {
+            "If they are a group, put them into one row of the groups file. If not, empty those cells"
+        } else if !self.own.is_disjoint(&self.members) && self.mail(students).is_empty() {
+            "Moodle's copies of a group's folder should be equal. Download everything again, and put \
+             mailed work into a folder of its own"
+        } else {
+            return None;
+        };
+        let label = &self.label;
+        Some(format!(
+            "the members of \"{label}\" handed in different work. {advice}"
+        ))
+    }
 }
 
 /// What tells one group's name from another's, if a teacher has typed them.
@@ -120,16 +136,23 @@ pub(super) fn of_worksheet(
             group.own.remove(&draft);
             students[draft] = Student::default();
         }
-        if let Some((&mail, &shared)) = mail.difference(&group.own).next().zip(group.own.first())
+        if is_draft {
+            // Copies must not pass their mark on to a member who has not submitted.
+            group
+                .own
+                .retain(|it| students[*it].platform.is_none() || Some(*it) == upload);
+        }
+        if let Some(&mail) = mail.difference(&group.own).next()
             && group.may_be_default
+            && !group.own.is_empty()
             && group.members.len() > 1
         {
             return Err(format!(
-                "does not tell whether {} is the work of all of \"{}\". If so, move it into {shared}. \
-                 If not, replace {shared} with a folder for each member, with their name and work",
+                "does not tell whether {} is the work of all of \"{label}\". If so, move it into a \
+                 folder named \"{label}\". If not, replace all of that group's files with a folder \
+                 for each member, with their name and work",
                 students[mail].id,
-                group.label,
-                shared = students[shared].id
+                label = in_file(&group.label)
             ));
         }
     }
@@ -171,10 +194,10 @@ pub(super) fn assign(worksheet: &[Group], file: &[Group], students: &mut [Studen
     let mut groups: Vec<_> = worksheet.iter().filter(|it| !it.own.is_empty()).collect();
     groups.extend(file.iter().filter(|it| it.has_files(students)));
     for (number, group) in groups.into_iter().enumerate().rev() {
+        let if_different = group.if_different(students);
         for place in group.all() {
-            let is_in_doubt = group.is_joined && group.own.is_empty();
             students[place].group = Some(number);
-            students[place].joined_by = is_in_doubt.then(|| group.label.clone());
+            students[place].if_different.clone_from(&if_different);
         }
     }
 }
@@ -216,20 +239,15 @@ pub(super) fn each<'s, 'a>(students: &'s [Student<'a>]) -> impl Iterator<Item = 
     students.chunk_by(Student::works_with)
 }
 
-/// No list has every word for "no group", so this doubts a group that acts like individuals.
+/// A name may join strangers, so this doubts a group that acts like individuals.
 fn doubt(members: &[Student<'_>], scores: &[Score]) -> Option<String> {
-    let name = members.first()?.joined_by.as_ref()?;
+    let note = members.first()?.if_different.as_ref()?;
     let work = scores.iter().map(|score| {
         let tasks = score.tasks.iter().filter(|it| it.file.is_some());
         tasks.map(|it| (&it.code, it.held)).collect::<Vec<_>>()
     });
     let distinct: BTreeSet<_> = work.filter(|it| !it.is_empty()).collect();
-    (distinct.len() > 1).then(|| {
-        format!(
-            "the members of \"{name}\" handed in different work. If they are a group, put them \
-             into one row of the groups file. If not, empty those cells"
-        )
-    })
+    (distinct.len() > 1).then(|| note.clone())
 }
 
 /// Gives all members the best of their scores in each task.
