@@ -182,6 +182,11 @@ fn mail_from_one_member_counts_for_a_moodle_group_only_if_the_teacher_says_so() 
         0,
         &["3 got a mark"],
     );
+}
+
+#[test]
+fn moodles_groups_count_if_all_work_came_by_mail() {
+    let list = worksheet("Red", "Blue", ["", ""]);
     let no_uploads = list.replace("Submitted for grading", "No submission");
     let translated = no_uploads.replace("Identifier", "Tunniste");
     let marker = no_uploads.replace(",Group,", ",Marker,");
@@ -260,6 +265,9 @@ fn moodles_groups_count_if_each_member_has_a_copy_of_the_folder() {
         assert_eq!(page(0), page(1));
         let moved = [folders[0], "Pair 2-Ben Cole_2_assignsubmission_file_"];
         grade(&moved, [&list, ""], 1, &["should be equal", "0 got a mark"]);
+        for (other, code, says) in [(folders[1], 0, "2 got"), (moved[1], 1, "should be equal")] {
+            grade(&[folders[0], other, "Pair 1"], [&list, ""], code, &[says]);
+        }
         let namesakes = list.replace("Standardgruppe", "Pair 1");
         grade(&folders[..2], [&namesakes, ""], 0, &["2 got a mark"]);
         for (groups, code, says) in [

@@ -49,11 +49,12 @@ impl Group {
         self.all().into_iter().filter(is_mail).collect()
     }
 
-    /// The note for members whose work differs, if that puts the group in doubt.
-    fn if_different(&self, students: &[Student<'_>]) -> Option<String> {
+    /// The note for a member whose work must equal the others', or else the group is in doubt.
+    fn if_different(&self, member: usize, students: &[Student<'_>]) -> Option<String> {
+        let is_upload = |it: &usize| students[*it].platform.is_some();
         let advice = if self.is_joined && self.own.is_empty() {
             "If they are a group, put them into one row of the groups file. If not, empty those cells"
-        } else if !self.own.is_disjoint(&self.members) && self.mail(students).is_empty() {
+        } else if is_upload(&member) && self.own.intersection(&self.members).any(is_upload) {
             "Moodle's copies of a group's folder should be equal. Download everything again, and put \
              mailed work into a folder of its own"
         } else {
@@ -148,9 +149,9 @@ pub(super) fn of_worksheet(
             && group.members.len() > 1
         {
             return Err(format!(
-                "does not tell whether {} is the work of all of \"{label}\". If so, move it into a \
-                 folder named \"{label}\". If not, replace all of that group's files with a folder \
-                 for each member, with their name and work",
+                "does not tell whether {} is the work of all of \"{label}\". If so, keep one mailed \
+                 version for the group, in a folder named \"{label}\". If not, replace all of that \
+                 group's files with a folder for each member, with their name and work",
                 students[mail].id,
                 label = in_file(&group.label)
             ));
@@ -194,10 +195,9 @@ pub(super) fn assign(worksheet: &[Group], file: &[Group], students: &mut [Studen
     let mut groups: Vec<_> = worksheet.iter().filter(|it| !it.own.is_empty()).collect();
     groups.extend(file.iter().filter(|it| it.has_files(students)));
     for (number, group) in groups.into_iter().enumerate().rev() {
-        let if_different = group.if_different(students);
         for place in group.all() {
             students[place].group = Some(number);
-            students[place].if_different.clone_from(&if_different);
+            students[place].if_different = group.if_different(place, students);
         }
     }
 }
@@ -241,8 +241,9 @@ pub(super) fn each<'s, 'a>(students: &'s [Student<'a>]) -> impl Iterator<Item = 
 
 /// A name may join strangers, so this doubts a group that acts like individuals.
 fn doubt(members: &[Student<'_>], scores: &[Score]) -> Option<String> {
-    let note = members.first()?.if_different.as_ref()?;
-    let work = scores.iter().map(|score| {
+    let note = members.iter().find_map(|it| it.if_different.as_ref())?;
+    let compared = (members.iter().zip(scores)).filter(|it| it.0.if_different.is_some());
+    let work = compared.map(|(_, score)| {
         let tasks = score.tasks.iter().filter(|it| it.file.is_some());
         tasks.map(|it| (&it.code, it.held)).collect::<Vec<_>>()
     });
