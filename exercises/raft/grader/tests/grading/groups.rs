@@ -282,6 +282,21 @@ fn moodles_groups_count_if_each_member_has_a_copy_of_the_folder() {
 }
 
 #[test]
+fn a_copy_of_the_default_groups_folder_does_not_count_for_a_member_without_one() {
+    let list = worksheet("Default group", "Blue", ["", ""]);
+    let list = list.replace("No submission", "Submitted for grading");
+    let folders = [
+        "Blue-Cy Dorn_3_assignsubmission_file_",
+        "Default group-Anna Berg_1_assignsubmission_file_",
+        "Default group-Ben Cole_2_assignsubmission_file_",
+        "Ben Cole",
+    ];
+    let says = ["2 got a mark", "1 NO MARK, submitted, but"];
+    grade(&folders[..2], [&list, ""], 1, &says);
+    grade(&folders, [&list, ""], 1, &["is the work of all of"]);
+}
+
+#[test]
 fn a_moodle_folders_number_counts_only_if_the_names_confirm_it() {
     let list = "Identifier,Full name,Status,Grade,Maximum grade,Last modified (grade)\n\
                 P 1,Zoë Müller,Submitted for grading,,20,-\n\

@@ -137,8 +137,9 @@ pub(super) fn of_worksheet(
             group.own.remove(&draft);
             students[draft] = Student::default();
         }
-        if is_draft {
-            // Copies must not pass their mark on to a member who has not submitted.
+        let lacks_copy = (group.members.difference(&group.own)).any(|it| !mail.contains(it));
+        // Copies must not pass their mark on to one who has not submitted, or may be a stranger.
+        if is_draft || lacks_copy && group.may_be_default {
             group
                 .own
                 .retain(|it| students[*it].platform.is_none() || Some(*it) == upload);
@@ -150,8 +151,9 @@ pub(super) fn of_worksheet(
         {
             return Err(format!(
                 "does not tell whether {} is the work of all of \"{label}\". If so, keep one mailed \
-                 version for the group, in a folder named \"{label}\". If not, replace all of that \
-                 group's files with a folder for each member, with their name and work",
+                 version for the group, in a folder named \"{label}\". If not, move that group's \
+                 folders out of the download. Then put each member's work into a new folder beside \
+                 the other submissions, named with only their full name",
                 students[mail].id,
                 label = in_file(&group.label)
             ));
