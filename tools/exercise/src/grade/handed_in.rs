@@ -33,6 +33,8 @@ pub(crate) struct Student<'a> {
     pub(super) is_draft: bool,
     /// A number that the members of a group share.
     pub(super) group: Option<usize>,
+    /// Whether these files are Moodle's copy of the group's folder.
+    pub(super) is_copy: bool,
     /// The note that leaves the group's mark open if this work differs from a partner's.
     pub(super) if_different: Option<String>,
     /// The start of the name of the student's feedback page, which tells a platform whose it is.

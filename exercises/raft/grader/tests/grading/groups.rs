@@ -294,6 +294,9 @@ fn a_copy_of_the_default_groups_folder_does_not_count_for_a_member_without_one()
     let says = ["2 got a mark", "1 NO MARK, submitted, but"];
     grade(&folders[..2], [&list, ""], 1, &says);
     grade(&folders, [&list, ""], 1, &["is the work of all of"]);
+    let no_code = format!("{}/__pycache__", folders[2]);
+    let says = ["should be equal", "1 got a mark"];
+    grade(&[folders[0], folders[1], &no_code], [&list, ""], 1, &says);
 }
 
 #[test]

@@ -49,12 +49,16 @@ impl Group {
         self.all().into_iter().filter(is_mail).collect()
     }
 
+    fn is_copy(&self, member: usize, students: &[Student<'_>]) -> bool {
+        let is_upload = |it: &usize| students[*it].platform.is_some();
+        is_upload(&member) && self.own.intersection(&self.members).any(is_upload)
+    }
+
     /// The note for a member whose work must equal the others', or else the group is in doubt.
     fn if_different(&self, member: usize, students: &[Student<'_>]) -> Option<String> {
-        let is_upload = |it: &usize| students[*it].platform.is_some();
         let advice = if self.is_joined && self.own.is_empty() {
             "If they are a group, put them into one row of the groups file. If not, empty those cells"
-        } else if is_upload(&member) && self.own.intersection(&self.members).any(is_upload) {
+        } else if self.is_copy(member, students) {
             "Moodle's copies of a group's folder should be equal. Download everything again, and put \
              mailed work into a folder of its own"
         } else {
@@ -199,6 +203,7 @@ pub(super) fn assign(worksheet: &[Group], file: &[Group], students: &mut [Studen
     for (number, group) in groups.into_iter().enumerate().rev() {
         for place in group.all() {
             students[place].group = Some(number);
+            students[place].is_copy = group.is_copy(place, students);
             students[place].if_different = group.if_different(place, students);
         }
     }
@@ -245,12 +250,13 @@ pub(super) fn each<'s, 'a>(students: &'s [Student<'a>]) -> impl Iterator<Item = 
 fn doubt(members: &[Student<'_>], scores: &[Score]) -> Option<String> {
     let note = members.iter().find_map(|it| it.if_different.as_ref())?;
     let compared = (members.iter().zip(scores)).filter(|it| it.0.if_different.is_some());
-    let work = compared.map(|(_, score)| {
+    let work = compared.filter_map(|(member, score)| {
         let tasks = score.tasks.iter().filter(|it| it.file.is_some());
-        tasks.map(|it| (&it.code, it.held)).collect::<Vec<_>>()
+        let tasks: Vec<_> = tasks.map(|it| (&it.code, it.held)).collect();
+        // A partner may leave the code to the others, but a copy must have all of it.
+        (member.is_copy || !tasks.is_empty()).then_some(tasks)
     });
-    let distinct: BTreeSet<_> = work.filter(|it| !it.is_empty()).collect();
-    (distinct.len() > 1).then(|| note.clone())
+    (work.collect::<BTreeSet<_>>().len() > 1).then(|| note.clone())
 }
 
 /// Gives all members the best of their scores in each task.
