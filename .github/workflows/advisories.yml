@@ -24,7 +24,7 @@ jobs:
       - uses: actions/checkout@v7
       - uses: EmbarkStudios/cargo-deny-action@v2
         with:
-          rust-version: "1.95"
+          rust-version: "1.100"
           manifest-path: ${{ matrix.workspace }}/Cargo.toml
           command: check advisories
           arguments: --workspace --locked

@@ -27,7 +27,7 @@ jobs:
     steps:
       - uses: actions/checkout@v7
       - run: |
-          rustup toolchain install 1.95 --profile minimal && rustup default 1.95
+          rustup toolchain install 1.100 --profile minimal && rustup default 1.100
           rustup target add wasm32-unknown-unknown
       - id: pages
         uses: actions/configure-pages@v6

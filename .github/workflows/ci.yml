@@ -37,7 +37,7 @@ jobs:
       - uses: actions/checkout@v7
         with:
           fetch-depth: 0
-      - run: rustup toolchain install 1.95 --profile minimal && rustup default 1.95
+      - run: rustup toolchain install 1.100 --profile minimal && rustup default 1.100
       - id: list
         shell: bash
         run: |
@@ -57,7 +57,7 @@ jobs:
     # mounts: for the rehearsal, network partitions, power failures and small disks. The host's /dev
     # has the loop devices that are created while the tests run.
     container:
-      image: rust:1.95-bookworm
+      image: rust:1.100-bookworm
       options: --privileged --init --sysctl net.ipv6.conf.all.disable_ipv6=0
       volumes: ["/dev:/dev"]
     timeout-minutes: 180
@@ -108,7 +108,7 @@ jobs:
       - uses: actions/setup-node@v6
         if: matrix.lane == 'lint' || matrix.lane == 'teaching' || matrix.lane == 'book'
         with:
-          node-version: 22
+          node-version: 26
       # .ci/kubernetes installs Kubernetes with it, and the lane `lint` actionlint and cargo-deny.
       - uses: mamba-org/setup-micromamba@v3
         if: matrix.lane == 'deploy' || matrix.lane == 'book' || matrix.lane == 'lint'
@@ -146,7 +146,7 @@ jobs:
     timeout-minutes: 45
     steps:
       - uses: actions/checkout@v7
-      - run: rustup toolchain install 1.95 --profile minimal && rustup default 1.95
+      - run: rustup toolchain install 1.100 --profile minimal && rustup default 1.100
       - uses: Swatinem/rust-cache@v2
       - run: cargo test-all --locked --no-fail-fast
 
@@ -158,7 +158,7 @@ jobs:
     timeout-minutes: 120
     steps:
       - uses: actions/checkout@v7
-      - run: rustup toolchain install 1.95 --profile minimal && rustup default 1.95
+      - run: rustup toolchain install 1.100 --profile minimal && rustup default 1.100
       - run: cargo test --workspace --locked --no-fail-fast
 
   languages:
@@ -174,7 +174,7 @@ jobs:
     timeout-minutes: 30
     steps:
       - uses: actions/checkout@v7
-      - run: rustup toolchain install 1.95 --profile minimal && rustup default 1.95
+      - run: rustup toolchain install 1.100 --profile minimal && rustup default 1.100
       - uses: Swatinem/rust-cache@v2
       - uses: actions/setup-python@v6
         with:
@@ -195,6 +195,6 @@ jobs:
     timeout-minutes: 45
     steps:
       - uses: actions/checkout@v7
-      - run: rustup toolchain install 1.90 --profile minimal && rustup default 1.90
+      - run: rustup toolchain install 1.100 --profile minimal && rustup default 1.100
       - uses: Swatinem/rust-cache@v2
       - run: cargo check --locked --workspace --all-targets

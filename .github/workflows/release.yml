@@ -43,8 +43,8 @@ jobs:
         include:
           # The programs need the libc that they were built with, or a newer one. This is the
           # Debian release of raft-kv/deploy/Dockerfile.
-          - { os: ubuntu-24.04, container: "rust:1.95-bookworm" }
-          - { os: ubuntu-24.04-arm, container: "rust:1.95-bookworm" }
+          - { os: ubuntu-24.04, container: "rust:1.100-bookworm" }
+          - { os: ubuntu-24.04-arm, container: "rust:1.100-bookworm" }
           - { os: macos-latest }
           - { os: windows-latest }
     runs-on: ${{ matrix.os }}
@@ -62,7 +62,7 @@ jobs:
           apt-get -q update && apt-get -qy install --no-install-recommends etcd-client python-is-python3
           echo REQUIRE_ALL_CHECKS=1 >>"$GITHUB_ENV"
       - if: runner.os != 'Linux'
-        run: rustup toolchain install 1.95 --profile minimal && rustup default 1.95
+        run: rustup toolchain install 1.100 --profile minimal && rustup default 1.100
       - if: runner.os == 'macOS'
         run: brew install etcd
       - run: python tools/release/make raft-kv raft-grader
@@ -79,7 +79,7 @@ jobs:
     steps:
       - uses: actions/checkout@v7
       - run: |
-          rustup toolchain install 1.95 --profile minimal && rustup default 1.95
+          rustup toolchain install 1.100 --profile minimal && rustup default 1.100
           rustup target add wasm32-unknown-unknown
       - run: tools/release/make raft-crates raft-book
         env:

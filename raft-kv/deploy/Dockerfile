@@ -1,7 +1,7 @@
 # Build this image from the repository root: docker build -f raft-kv/deploy/Dockerfile -t raft-kv .
 
 # Both images must use the same Debian release, because the binary links against its libc.
-ARG BUILD_IMAGE=rust:1.95-bookworm
+ARG BUILD_IMAGE=rust:1.100-bookworm
 ARG BASE_IMAGE=debian:bookworm-slim
 
 FROM $BUILD_IMAGE AS build

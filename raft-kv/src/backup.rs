@@ -24,6 +24,7 @@ pub(crate) const LONG_REVISION: Revision = 100_000_000_000_000;
 
 /// The time from which default revisions count: the start of 2025, as Unix time. They stay below
 /// [`LONG_REVISION`] until 2056.
+#[expect(clippy::duration_suboptimal_units, reason = "Unix time is in seconds")]
 const REVISION_EPOCH: Duration = Duration::from_secs(1_735_689_600);
 
 /// What is added to the revision by default when a backup is restored on every host: more than a

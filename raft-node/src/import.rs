@@ -70,7 +70,7 @@ pub fn command<C: Serialize>(command: &C) -> Result<Payload, StoreError> {
 /// Encodes a configuration change as an entry payload. `member` describes the node that is added or
 /// updated by the first step of `change`.
 pub fn conf_change(change: ConfChange, member: Option<&Member>) -> Payload {
-    let context = member.map(Member::context).unwrap_or_default();
+    let context = member.map_or_default(Member::context);
     change.with_context(context).into()
 }
 

@@ -92,10 +92,7 @@ impl Report {
             Some(Liveness::Gone) => "gone",
             None => "unknown",
         };
-        let health = row
-            .health
-            .map(|health| health.to_string())
-            .unwrap_or_default();
+        let health = row.health.map_or_default(|health| health.to_string());
         let cells = [
             &id.to_string(),
             &row.address,

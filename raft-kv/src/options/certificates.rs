@@ -54,8 +54,7 @@ impl Certificates {
             _ => load(Port::Client)?,
         };
         tls.warn_about_gaps();
-        let [clients, peers] =
-            [clients, peers].map(|it| it.map(Connections::new).unwrap_or_default());
+        let [clients, peers] = [clients, peers].map(|it| it.map_or_default(Connections::new));
         Ok(Certificates {
             clients,
             peers,

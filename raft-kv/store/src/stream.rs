@@ -63,7 +63,7 @@ impl Change {
     /// Appends this change to a snapshot. Its revision must be positive.
     pub fn write(&self, to: &mut impl Write) -> io::Result<()> {
         let mut record = Vec::new();
-        let kv = Some(&self.kv).filter(|_| !self.is_delete);
+        let kv = (!self.is_delete).then_some(&self.kv);
         record::encode(&self.kv.key, kv, &mut record);
         write_change(to, (self.kv.mod_revision, self.position), &record)
     }

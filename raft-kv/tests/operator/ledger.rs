@@ -61,7 +61,7 @@ impl Ledger {
     /// Writes for ever. Also overwrites a larger value, so that there is something to compact.
     pub(crate) async fn keep_writing(self, client: Client, process: String) {
         let value = "x".repeat(4000);
-        for round in 0_u64.. {
+        for round in 0..=u64::MAX {
             if self.write(&client, &process).await.is_ok() && round % 4 == 0 {
                 let _ = client.put("history/key", &value).await;
             }

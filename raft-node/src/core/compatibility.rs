@@ -60,9 +60,7 @@ impl Compatibility {
         encoding::has_both_encodings::<M>().then(|| Compatibility {
             since: M::NAMED_SINCE,
             id,
-            own: M::NAMED_SINCE
-                .map(|_| Types::of::<M>(build))
-                .unwrap_or_default(),
+            own: M::NAMED_SINCE.map_or_default(|_| Types::of::<M>(build)),
             nonce,
             wanted,
             is_named: false,

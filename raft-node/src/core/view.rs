@@ -26,7 +26,7 @@ impl<L: LogReader> View<L> {
         View {
             log,
             initial,
-            snapshot: Arc::new(Mutex::new(snapshot.map(reference).unwrap_or_default())),
+            snapshot: Arc::new(Mutex::new(snapshot.map_or_default(reference))),
             is_requested: Arc::default(),
             floor: Arc::default(),
         }

@@ -82,7 +82,7 @@ pub(crate) struct Types {
 impl Types {
     /// The types of `M`, in the executable with the checksum `build`.
     pub(crate) fn of<M: Machine>(build: u64) -> Self {
-        let state = M::state_type().map(|it| (it.schema)()).unwrap_or_default();
+        let state = M::state_type().map_or_default(|it| (it.schema)());
         Types {
             command: Schema::of::<M::Command>(),
             state: state.with_label(label_of::<M>(build)),

@@ -159,9 +159,7 @@ impl Tracer {
     fn explore(&mut self, label: &str) -> Id {
         let may_go_on = self.path.len() < MAX_DEPTH && self.shapes.len() < MAX_SHAPES;
         let run = may_go_on.then(|| self.attempt(None).0);
-        let (found, types) = run
-            .map(|it| (it.found.take(), it.types.get()))
-            .unwrap_or_default();
+        let (found, types) = run.map_or_default(|it| (it.found.take(), it.types.get()));
         let id = self.shapes.len();
         if let Some((Request::Leaf(_) | Request::Seq, _)) = found
             && let Some(kind) = known_kind(types.0, types.1)

@@ -358,7 +358,7 @@ impl<M: Machine, T: Transport, S: Stores> Builder<M, T, S> {
     ///
     /// A value below one millisecond or above one day is replaced by that limit.
     pub fn tick(mut self, tick: Duration) -> Self {
-        self.tick = tick.clamp(Duration::from_millis(1), Duration::from_secs(24 * 60 * 60));
+        self.tick = tick.clamp(Duration::from_millis(1), Duration::from_hours(24));
         self
     }
 

@@ -33,6 +33,10 @@ impl MemoryTransport {
     }
 }
 
+#[expect(
+    clippy::unused_async_trait_impl,
+    reason = "the work must wait for the first poll"
+)]
 impl Transport for MemoryTransport {
     type Stream = DuplexStream;
     type Listener = mpsc::UnboundedReceiver<DuplexStream>;

@@ -296,7 +296,7 @@ fn decode_change(bytes: &Bytes) -> Option<ConfChange> {
     let (steps, rest) = rest.split_first_chunk()?;
     let steps = u32::from_le_bytes(*steps) as usize;
     let (steps, context) = rest.split_at_checked(steps.checked_mul(9)?)?;
-    let steps = steps.chunks_exact(9).map(|step| {
+    let steps = steps.as_chunks::<9>().0.iter().map(|step| {
         let node = u64::from_le_bytes(field(step, 1));
         Some(match step[0] {
             0 => Change::AddVoter(node),

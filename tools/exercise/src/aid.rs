@@ -59,7 +59,7 @@ pub(crate) fn next_hint(
 pub(crate) fn first_hints(tool: Tool, stage: &Task, count: usize, language: Option<&Language>) {
     say_hints(&stage.heading(), &hints_of(stage, language), count);
     let (tool, id) = (tool.as_typed(), stage.id());
-    let option = language.map(Language::option).unwrap_or_default();
+    let option = language.map_or_default(Language::option);
     if count < stage.about.hints.len() {
         say!("For the next hint: {tool} hint {id} {}{option}", count + 1);
     } else if language.is_some() {

@@ -226,7 +226,7 @@ mod tests {
             lean: "nodes=3 changes=0".to_owned(),
             property: Some("log-matching".to_owned()),
         };
-        let ten = Duration::from_secs(10 * 60);
+        let ten = Duration::from_mins(10);
         let two = vec!["1".to_owned(), "02".to_owned()];
         let options = "--seeds=1..9 --property log-matching --lean".split(' ');
         let words: Vec<_> = ["try", "my.diff"]

@@ -136,7 +136,7 @@ impl Patching {
         if !is_there && !adds_file {
             return Err(format!("there is no file {shown}"));
         }
-        let text = self.files.get(&path).map(Vec::as_slice).unwrap_or_default();
+        let text = self.files.get(&path).map_or_default(Vec::as_slice);
         let applied = hunks::apply(&String::from_utf8_lossy(text), &part.hunks).map_err(|why| {
             format!(
                 "it does not apply to {shown}, which may have changed since the diff was made. \

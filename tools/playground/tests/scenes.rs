@@ -141,7 +141,7 @@ fn act(session: &mut Option<Session>, what: &str) -> Value {
 #[test]
 fn every_scene_is_in_the_state_that_its_page_describes() {
     let scenes = files(&book().join("data/scenes"), "json");
-    assert!(!scenes.is_empty());
+    assert!(!scenes.is_empty(), "no scene was found");
     for scene in scenes {
         let claims = scene.with_extension("claims");
         let mut session = None;

@@ -66,8 +66,7 @@ impl Report {
             .position(|it| Some(it) == cause);
         let highlights = story
             .filter(|_| ending.is_some())
-            .map(|it| it.highlights(warning))
-            .unwrap_or_default();
+            .map_or_default(|it| it.highlights(warning));
         Report {
             title: match (detail, shrunk_from) {
                 (Detail::Full, _) => "The whole run:".to_owned(),

@@ -266,7 +266,7 @@ fn encode(token: &str, job: &Job, care: &Care) -> String {
         token.to_owned(),
         crate::story::printable(&job.file_arguments),
         numbers,
-        death.map(Death::encode).unwrap_or_default(),
+        death.map_or_default(Death::encode),
     ];
     head.into_iter().chain(cases).collect::<Vec<_>>().join("\n")
 }

@@ -58,7 +58,7 @@ pub(crate) fn kill(root: u32) {
 }
 
 fn all_processes() -> System {
-    let mut system = System::new();
+    let mut system = System::new().expect("sysinfo supports this operating system");
     let details = ProcessRefreshKind::nothing().without_tasks();
     system.refresh_processes_specifics(ProcessesToUpdate::All, true, details);
     system

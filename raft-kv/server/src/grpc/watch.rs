@@ -288,7 +288,7 @@ impl Client {
                     watch_id: *created.as_ref().unwrap_or(&NO_WATCH),
                     created: true,
                     canceled: created.is_err(),
-                    cancel_reason: created.err().map(|why| why.to_string()).unwrap_or_default(),
+                    cancel_reason: created.err().map_or_default(|why| why.to_string()),
                     ..WatchResponse::default()
                 };
                 self.send(newest, answer).await?;

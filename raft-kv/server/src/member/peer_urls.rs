@@ -31,7 +31,7 @@ struct Record {
 fn decode(record: Option<&Bytes>, cluster: u64) -> BTreeMap<u64, PeerUrl> {
     let record = record.and_then(|bytes| serde_json::from_slice::<Record>(bytes).ok());
     let record = record.filter(|record| record.cluster == cluster);
-    record.map(|record| record.members).unwrap_or_default()
+    record.map_or_default(|record| record.members)
 }
 
 /// The `HOST:PORT` of a checked URL.

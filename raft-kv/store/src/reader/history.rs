@@ -263,7 +263,7 @@ impl Part<'_> {
                     if self.examined >= limit {
                         return Ok(Some(place));
                     }
-                    let kv = Some(&event.kv).filter(|_| !event.is_delete);
+                    let kv = (!event.is_delete).then_some(&event.kv);
                     record::encode(&event.kv.key, kv, &mut record);
                     self.add(&state, place, &record)?;
                 }

@@ -279,7 +279,7 @@ fn scheme(address: &str) -> Option<&'static str> {
 
 fn find_file(files: &Files, from: &Path, address: &str) -> Option<PathBuf> {
     let decoded = percent_decode_str(address).decode_utf8().ok()?;
-    let mut path = from.parent().map(Path::to_path_buf).unwrap_or_default();
+    let mut path = from.parent().map_or_default(Path::to_path_buf);
     for part in Path::new(decoded.as_ref()).components() {
         match part {
             Component::Normal(name) => path.push(name),

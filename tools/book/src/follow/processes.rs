@@ -37,5 +37,5 @@ fn output_of(program: &str, arguments: &[&str]) -> String {
         .args(arguments)
         .process_group(0)
         .output();
-    String::from_utf8_lossy(&output.map(|it| it.stdout).unwrap_or_default()).into_owned()
+    String::from_utf8_lossy(&output.map_or_default(|it| it.stdout)).into_owned()
 }

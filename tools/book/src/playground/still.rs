@@ -40,7 +40,7 @@ impl Mark {
 /// Returns the picture after the last move of a game.
 pub(super) fn picture(game: &Game, hides: &[Part]) -> Picture {
     let last = game.frames.last();
-    last.map(|frame| frame.picture(hides)).unwrap_or_default()
+    last.map_or_default(|frame| frame.picture(hides))
 }
 
 /// Returns an `<svg>` element on one line, with a description for screen readers.
@@ -229,10 +229,7 @@ impl Still {
     }
 
     fn card(&mut self, card: &Card) {
-        let term = card
-            .term
-            .map(|term| format!(" (t{term})"))
-            .unwrap_or_default();
+        let term = card.term.map_or_default(|term| format!(" (t{term})"));
         let heading = format!("n{} to n{}{term}: {}", card.from, card.to, card.name);
         let entries = card.entries.iter().map(|it| it.text.clone());
         let words: Vec<String> = [heading]

@@ -154,7 +154,7 @@ fn parse(text: &str) -> Result<(BTreeMap<String, Cluster>, Vec<Step>), String> {
             Some(last) if written.cluster.is_none() => &last.hides,
             _ => &cluster.hides,
         };
-        let earlier = before.map(|it| it.moves.clone()).unwrap_or_default();
+        let earlier = before.map_or_default(|it| it.moves.clone());
         steps.push(Step {
             name: written.name,
             cluster: cluster.name.clone(),

@@ -208,7 +208,7 @@ impl Program {
             } else if !passes {
                 let language = Language::of_command(&self.command);
                 let asks = translated(&stage.about.asks, language);
-                let choice = language.map(Language::option).unwrap_or_default();
+                let choice = language.map_or_default(Language::option);
                 say!("\nThe task:\n\n{}\n", indented(&asks, 2));
                 say!("Stuck? Run `{tool} hint {id}{choice}`.");
                 return Ok(false);

@@ -80,7 +80,7 @@ pub(super) fn letters(name: &str) -> String {
 pub(super) fn of_canvas_groups(list: &ClassList, students: &[Student<'_>]) -> Vec<usize> {
     let is_personal = |it: &usize| {
         let Student { name, row, .. } = &students[*it];
-        let own = row.map(|row| list.name(row)).unwrap_or_default();
+        let own = row.map_or_default(|row| list.name(row));
         names::words(&own)
             .iter()
             .all(|it| letters(name).contains(&letters(it)))

@@ -62,7 +62,7 @@ impl Meter {
     }
 
     fn sample(&mut self, root: Pid, interval: Duration) {
-        let mut system = System::new();
+        let mut system = System::new().expect("sysinfo supports this operating system");
         let brief = ProcessRefreshKind::nothing().without_tasks();
         system.refresh_processes_specifics(ProcessesToUpdate::All, true, brief);
         let pids = tree(&system, root);

@@ -47,10 +47,7 @@ fn cell_in_words(cell: &Cell) -> String {
         CellKind::Entry => "entry",
         CellKind::Question => "index",
     };
-    let term = cell
-        .term
-        .map(|term| format!(" of term {term}"))
-        .unwrap_or_default();
+    let term = cell.term.map_or_default(|term| format!(" of term {term}"));
     let mark = match cell.mark {
         None => "",
         Some(Mark::New) => " (new)",

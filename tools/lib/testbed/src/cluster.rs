@@ -224,7 +224,7 @@ impl<'a> Cluster<'a> {
     /// Starts a node from its directory, after killing it if necessary. With `via`, it asks the
     /// node at that address to admit it again.
     pub fn restart(&mut self, id: usize, via: Option<&str>) -> Result<(), Error> {
-        let via = via.map(|it| format!(" --via {it}")).unwrap_or_default();
+        let via = via.map_or_default(|it| format!(" --via {it}"));
         self.nodes[id - 1].start(self.program, &format!("restart node-{id}{via}"))
     }
 

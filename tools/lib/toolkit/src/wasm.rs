@@ -21,8 +21,7 @@ pub const FOLDER: &str = "target/playground";
 pub const HOW_TO_ADD: &str = "rustup target add wasm32-unknown-unknown";
 
 /// The environment variable that names another cargo executable, for when the default toolchain
-/// lacks the WebAssembly target. The toolchain of that executable must have either this target or
-/// the source code of the standard library.
+/// lacks the WebAssembly target.
 pub const CARGO: &str = "WASM_CARGO";
 
 /// A cargo executable that can compile for WebAssembly, and the `rustc` that it uses.
@@ -30,8 +29,6 @@ pub const CARGO: &str = "WASM_CARGO";
 pub struct Compiler {
     cargo: PathBuf,
     rustc: PathBuf,
-    /// Whether the standard library must be compiled too, because the target is not installed.
-    builds_std: bool,
 }
 
 impl Compiler {
@@ -47,25 +44,13 @@ impl Compiler {
         } else {
             PathBuf::from("rustc")
         };
-        let folder = |name| {
-            let output = Command::new(&rustc)
-                .args(["--print", name, "--target", TARGET])
-                .output()
-                .ok()?;
-            let path = PathBuf::from(String::from_utf8_lossy(&output.stdout).trim());
-            output.status.success().then_some(path)
-        };
-        let has_target = folder("target-libdir")?.is_dir();
-        // Compiling the standard library is an unstable feature, so it is used only if `WASM_CARGO`
-        // is set.
-        let builds_std = !has_target
-            && env::var_os(CARGO).is_some()
-            && folder("sysroot")?.join("lib/rustlib/src/rust").is_dir();
-        (has_target || builds_std).then_some(Compiler {
-            cargo,
-            rustc,
-            builds_std,
-        })
+        let output = Command::new(&rustc)
+            .args(["--print", "target-libdir", "--target", TARGET])
+            .output()
+            .ok()?;
+        let libraries = String::from_utf8_lossy(&output.stdout);
+        let has_target = output.status.success() && Path::new(libraries.trim()).is_dir();
+        has_target.then_some(Compiler { cargo, rustc })
     }
 
     /// Returns the command that compiles the module of the workspace at `root`. Its output goes to
@@ -85,11 +70,6 @@ impl Compiler {
             .arg(root.join("Cargo.toml"))
             .env("RUSTC", &self.rustc);
         crate::copy::build_in(&mut command, target);
-        if self.builds_std {
-            command
-                .arg("-Zbuild-std=std,panic_abort")
-                .env("RUSTC_BOOTSTRAP", "1");
-        }
         command
     }
 }

@@ -212,7 +212,7 @@ impl Subject<'_> {
         };
         let (news, line) = match (list.as_str(), place) {
             ("", place) => {
-                let place = place.map(|it| it + ", ").unwrap_or_default();
+                let place = place.map_or_default(|it| it + ", ");
                 let line = format!("{place}commit {commit}");
                 ("There are no new entries.".to_owned(), Some(line))
             }

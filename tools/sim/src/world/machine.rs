@@ -78,11 +78,8 @@ impl Machine {
             conf_state: snapshot.conf_state.clone(),
             ..Machine::default()
         };
-        let mut words = snapshot.data.chunks_exact(8).map(|word| {
-            let mut bytes = [0; 8];
-            bytes.copy_from_slice(word);
-            u64::from_le_bytes(bytes)
-        });
+        let (words, _) = snapshot.data.as_chunks();
+        let mut words = words.iter().copied().map(u64::from_le_bytes);
         let mut next = || words.next().unwrap_or_default();
         machine.chain = Chain(next());
         machine.registers.fill_with(&mut next);

@@ -37,10 +37,7 @@ struct Committed {
 
 impl History {
     pub(super) fn last(&self) -> Position {
-        self.entries
-            .last()
-            .map(|entry| entry.at)
-            .unwrap_or_default()
+        self.entries.last().map_or_default(|entry| entry.at)
     }
 
     pub(super) fn at(&self, index: Index) -> Option<Position> {

@@ -295,7 +295,7 @@ impl Judge {
 
     fn leads_without_majority(&self, node: NodeId, term: Term, before: Role) -> Verdict {
         let election = self.elections.get(&(term, node));
-        let mut voters = election.map(|it| it.voters.clone()).unwrap_or_default();
+        let mut voters = election.map_or_default(|it| it.voters.clone());
         voters.insert(node);
         let has_earlier_votes = self.elections.iter().any(|((earlier, candidate), it)| {
             *earlier < term && *candidate == node && !it.voters.is_empty()

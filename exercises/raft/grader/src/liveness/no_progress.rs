@@ -172,7 +172,7 @@ impl Simulation<'_> {
 }
 
 fn incomplete(command: Option<&Command>, what: &str, limit: Millis) -> Violation {
-    let command = command.map(describe_command).unwrap_or_default();
+    let command = command.map_or_default(describe_command);
     let seen = format!("after {} s without faults, {command} {what}", limit / 1000);
     Rule::Progress.broken(seen)
 }

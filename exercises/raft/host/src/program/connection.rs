@@ -188,7 +188,6 @@ impl Drop for Connection {
 }
 
 impl Shared {
-    #[allow(unreachable_code, reason = "Rust 1.90 warns about the empty match")]
     fn fail(&self, fault: Fault) -> ! {
         // Holding the lock keeps the other thread from reporting the kill as a second fault.
         let mut child = lock(&self.child);

@@ -60,8 +60,8 @@ struct Unsynced {
 }
 
 fn checksums(bytes: &[u8]) -> Vec<u32> {
-    let checksum = |block| crc32fast::hash(block).max(UNKNOWN + 1);
-    bytes.chunks_exact(BLOCK).map(checksum).collect()
+    let checksum = |block: &[u8; BLOCK]| crc32fast::hash(block).max(UNKNOWN + 1);
+    bytes.as_chunks().0.iter().map(checksum).collect()
 }
 
 fn block_at(offset: u64) -> usize {
@@ -99,7 +99,7 @@ impl Checked {
             ..Saving::default()
         };
         // Saved checksums of free blocks may be out of date, and a full check may read such blocks.
-        lock(&self.checksums).all = saved.map(|saved| saved.checksums).unwrap_or_default();
+        lock(&self.checksums).all = saved.map_or_default(|saved| saved.checksums);
     }
 
     pub(super) fn keep_checksums(&self, store: &Path) {

@@ -25,7 +25,7 @@ impl Tables {
     ) -> io::Result<ControlFlow<()>> {
         let mut current = self.current.range(keys.bounds()).map_err(failed)?;
         // At the newest revision, no deleted key exists.
-        let mut past = PastKeys::new(self, Some(keys).filter(|_| at < self.reached))?;
+        let mut past = PastKeys::new(self, (at < self.reached).then_some(keys))?;
         loop {
             let entry = current.next().transpose().map_err(failed)?;
             let entry = entry.as_ref().map(|(key, at)| (key.value(), at.value()));

@@ -99,7 +99,7 @@ impl Line {
 
     pub(super) fn into_html(mut self) -> String {
         let sign = |sign| format!("<span class=\"sign\">{sign}</span>");
-        let mut html = self.sign.map(sign).unwrap_or_default();
+        let mut html = self.sign.map_or_default(sign);
         self.tags.sort_by_key(|(offset, _)| *offset);
         let mut done = 0;
         for &(offset, tag) in &self.tags {
