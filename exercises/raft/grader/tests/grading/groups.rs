@@ -282,7 +282,7 @@ fn moodles_groups_count_if_each_member_has_a_copy_of_the_folder() {
 }
 
 #[test]
-fn a_copy_of_the_default_groups_folder_does_not_count_for_a_member_without_one() {
+fn the_default_group_shares_no_mark_if_a_copy_is_missing_or_has_no_code() {
     let list = worksheet("Default group", "Blue", ["", ""]);
     let list = list.replace("No submission", "Submitted for grading");
     let folders = [

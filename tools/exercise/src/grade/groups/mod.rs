@@ -49,7 +49,8 @@ impl Group {
         self.all().into_iter().filter(is_mail).collect()
     }
 
-    fn is_copy(&self, member: usize, students: &[Student<'_>]) -> bool {
+    /// Whether Moodle's files for this member are a copy of the group's folder.
+    fn has_copy(&self, member: usize, students: &[Student<'_>]) -> bool {
         let is_upload = |it: &usize| students[*it].platform.is_some();
         is_upload(&member) && self.own.intersection(&self.members).any(is_upload)
     }
@@ -58,7 +59,7 @@ impl Group {
     fn if_different(&self, member: usize, students: &[Student<'_>]) -> Option<String> {
         let advice = if self.is_joined && self.own.is_empty() {
             "If they are a group, put them into one row of the groups file. If not, empty those cells"
-        } else if self.is_copy(member, students) {
+        } else if self.has_copy(member, students) {
             "Moodle's copies of a group's folder should be equal. Download everything again, and put \
              mailed work into a folder of its own"
         } else {
@@ -142,7 +143,7 @@ pub(super) fn of_worksheet(
             students[draft] = Student::default();
         }
         let lacks_copy = (group.members.difference(&group.own)).any(|it| !mail.contains(it));
-        // Copies must not pass their mark on to one who has not submitted, or may be a stranger.
+        // A copy's mark must not reach a member who has not submitted, or who may be a stranger.
         if is_draft || lacks_copy && group.may_be_default {
             group
                 .own
@@ -203,7 +204,7 @@ pub(super) fn assign(worksheet: &[Group], file: &[Group], students: &mut [Studen
     for (number, group) in groups.into_iter().enumerate().rev() {
         for place in group.all() {
             students[place].group = Some(number);
-            students[place].is_copy = group.is_copy(place, students);
+            students[place].is_copy = group.has_copy(place, students);
             students[place].if_different = group.if_different(place, students);
         }
     }
