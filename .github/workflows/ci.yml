@@ -75,7 +75,7 @@ jobs:
             . -> ${{ contains(fromJSON('["lint", "labs", "cross"]'), matrix.lane) && 'target/background' || 'target' }}
             raft-kv/clients/rust -> target
       # This comes second so that it is saved first, before rust-cache cleans the target directory.
-      - uses: actions/cache@v5
+      - uses: actions/cache@v6
         if: matrix.lane == 'test' || matrix.lane == 'kv'
         with:
           path: target/releases
@@ -105,7 +105,7 @@ jobs:
           tar -xzf "$name.tar.gz" --no-same-owner
           "$name/etcd" --version
           echo "RECENT_ETCD=$PWD/$name/etcd" >>"$GITHUB_ENV"
-      - uses: actions/setup-node@v6
+      - uses: actions/setup-node@v7
         if: matrix.lane == 'lint' || matrix.lane == 'teaching' || matrix.lane == 'book'
         with:
           node-version: 26
@@ -176,10 +176,10 @@ jobs:
       - uses: actions/checkout@v7
       - run: rustup toolchain install 1.100 --profile minimal && rustup default 1.100
       - uses: Swatinem/rust-cache@v2
-      - uses: actions/setup-python@v6
+      - uses: actions/setup-python@v7
         with:
           python-version: "3.x"
-      - uses: actions/setup-go@v6
+      - uses: actions/setup-go@v7
         with:
           go-version: stable
           cache: false

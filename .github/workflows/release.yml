@@ -67,7 +67,7 @@ jobs:
         run: brew install etcd
       - run: python tools/release/make raft-kv raft-grader
       - run: tools/release/check target/archives/*.${{ runner.os == 'Windows' && 'zip' || 'tar.gz' }}
-      - uses: actions/upload-artifact@v6
+      - uses: actions/upload-artifact@v7
         with:
           name: ${{ matrix.os }}
           path: target/archives
@@ -85,7 +85,7 @@ jobs:
         env:
           MDBOOK_OUTPUT__HTML__GIT_REPOSITORY_URL: ${{ github.server_url }}/${{ github.repository }}
       - run: tools/release/check target/archives/*.tar.gz
-      - uses: actions/upload-artifact@v6
+      - uses: actions/upload-artifact@v7
         with:
           name: crates-and-book
           path: target/archives
@@ -104,7 +104,7 @@ jobs:
       packages: write
     steps:
       - uses: actions/checkout@v7
-      - uses: actions/download-artifact@v7
+      - uses: actions/download-artifact@v8
         with:
           name: ${{ matrix.os }}
           path: target/archives
@@ -140,7 +140,7 @@ jobs:
       packages: write
     steps:
       - uses: actions/checkout@v7
-      - uses: actions/download-artifact@v7
+      - uses: actions/download-artifact@v8
         with:
           path: target/archives
           merge-multiple: true
