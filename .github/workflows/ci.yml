@@ -22,10 +22,10 @@ concurrency:
 env:
   CARGO_TERM_COLOR: always
   CI_SEED: ${{ github.event_name == 'schedule' && github.run_id || '' }}
-  # The options of .ci/run.
+  # The options of .ci/run. Without any, it would leave out the slowest suites.
   OPTIONS: >-
     ${{ github.event_name == 'pull_request' && format('--since {0}', github.event.pull_request.base.sha)
-    || github.event_name != 'push' && '--all' || '' }}
+    || github.event_name != 'push' && '--all' || '--slow' }}
 
 jobs:
   plan:
