@@ -8,6 +8,7 @@ use std::path::Path;
 use std::process::{Child, Command, ExitStatus, Stdio};
 
 use crate::needs;
+use crate::poll::blocking::until;
 
 /// A [`Child`] that is killed on drop, as by `kill -9`.
 pub struct Process(Child);
@@ -32,7 +33,7 @@ impl Process {
         self.try_wait().expect("the process can be awaited")
     }
 
-    /// Sends a signal, such as `STOP`. Needs Unix.
+    /// Sends a signal, such as `STOP`, as [`signal`] does.
     pub fn signal(&self, name: &str) {
         signal(self.id(), name);
     }
@@ -72,10 +73,44 @@ impl Drop for Process {
 }
 
 /// Sends a signal, such as `STOP`, to the process with the id `pid`. Needs Unix.
+///
+/// After `STOP` or `KILL`, this waits until none of its threads runs: on a busy machine, they can
+/// go on long enough to answer a request. If the program handles the signal, wait for its reaction.
 pub fn signal(pid: impl Display, name: &str) {
     // A minimal system has no program `kill`, but every shell has the command.
     let script = format!("kill -s {name} {pid}");
     output(Command::new("sh").args(["-c", &script])).expect(&script);
+    // `t` is stopped under a tracer, and `Z` and `X` have ended.
+    let awaited = match name {
+        "STOP" => "TtZX",
+        "KILL" => "ZX",
+        _ => return,
+    };
+    until(&format!("the effect of `{script}`"), || {
+        let has_arrived = |state: &String| state.starts_with(|it| awaited.contains(it));
+        states(&pid).iter().all(has_arrived).then_some(())
+    });
+}
+
+/// The state of each thread of a process. Each begins with a letter, as in the output of `ps`.
+#[cfg(target_os = "linux")]
+fn states(pid: &impl Display) -> Vec<String> {
+    let threads = fs::read_dir(format!("/proc/{pid}/task"))
+        .into_iter()
+        .flatten();
+    let state = |thread: fs::DirEntry| {
+        let stat = fs::read_to_string(thread.path().join("stat")).ok()?;
+        Some(stat.rsplit_once(") ")?.1.to_owned())
+    };
+    threads.flatten().filter_map(state).collect()
+}
+
+/// The state of a process, which other systems report only as a whole.
+#[cfg(not(target_os = "linux"))]
+fn states(pid: &impl Display) -> Vec<String> {
+    // `ps` fails if the process is gone.
+    let list = output(Command::new("ps").args(["-o", "state=", "-p", &pid.to_string()]));
+    Vec::from_iter(list.map(|it| it.trim().to_owned()))
 }
 
 /// Runs a command to its end. Returns its standard output, or its standard error if it fails.
