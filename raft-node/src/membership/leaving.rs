@@ -19,7 +19,9 @@ pub(crate) async fn request_removal(
     for (other, address) in others {
         match ask(other, address.clone(), Question::Remove(id)).await {
             Ok(Reply::Removed(Ok(()))) => return Ok(()),
-            Ok(Reply::Removed(Err(why))) if why.starts_with(NOT_DONE) => refusal = Some(why),
+            Ok(Reply::Removed(Err(ref why))) if let Some(why) = why.strip_prefix(NOT_DONE) => {
+                refusal = Some(why.to_owned());
+            }
             Ok(reply) => {
                 tracing::info!("node {other} has not confirmed this node's removal: {reply:?}");
                 is_unknown = true;
@@ -45,18 +47,18 @@ mod tests {
 
     #[tokio::test]
     async fn a_member_that_has_just_died_does_not_hide_the_reason_for_a_refusal() {
-        let why = || Error::NotDone(Reason::Impossible("no majority".to_owned())).to_string();
+        let refusal = || Error::NotDone(Reason::Impossible("no majority".to_owned()));
         for dead in [1, 3] {
             let ask: Ask = Arc::new(move |other, _, _| {
                 Box::pin(ready(if other == dead {
                     Err(NoConnection::Later("connection refused".to_owned()))
                 } else {
-                    Ok(Reply::Removed(Err(why())))
+                    Ok(Reply::Removed(Err(refusal().to_string())))
                 }))
             });
             let others = vec![(1, String::new()), (3, String::new())];
             let result = request_removal(&ask, 2, others).await;
-            assert_eq!(result, Err(Error::NotDone(Reason::Impossible(why()))));
+            assert_eq!(result, Err(refusal()));
         }
     }
 }
