@@ -47,7 +47,6 @@ impl Plan {
     pub fn new(settings: Settings, listener: Option<TcpListener>, join: Option<String>) -> Self {
         let mut serve = ServeOptions::default();
         serve.listeners = listener.map(|listener| vec![listener]);
-        serve.uses_member_directory = true;
         serve.api.election_timeout = settings.election_timeout();
         // Stopping must not cut off a request that could still succeed.
         serve.limits.last_calls = serve.api.request_timeout();
@@ -133,7 +132,6 @@ pub(crate) async fn run_until(
     on_start: impl FnOnce(&Server, &str),
 ) -> Result<Ending, RunError> {
     let data = plan.settings.directory.clone();
-    let may_move = plan.serve.uses_member_directory;
     let mut signal = std::pin::pin!(signal);
     let (late, peers) = (plan.peers.late.clone(), plan.settings.peers.clone());
     let mut opened = Vec::new();
@@ -178,7 +176,7 @@ pub(crate) async fn run_until(
         // The signal may come before the node has noticed that its directory is gone.
         () = &mut signal => lost(&opened).map_or(Ok(Ending::Signal), Err),
         changed = become_ready(server.member(), &address) => Err(changed),
-        never = exchange::await_move(&data, server.member()), if may_move => match never {},
+        never = exchange::await_move(&data, server.member()) => match never {},
         Some(why) = async { Some(store.as_ref()?.lost().await) } => Err(RunError::DirectoryLost(why)),
         why = node.stopped() => match why.kind() {
             StopKind::Left | StopKind::Removed => Ok(Ending::Removed(why.to_string())),

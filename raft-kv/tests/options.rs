@@ -154,7 +154,7 @@ fn each_initial_member_knows_all_others() {
     };
     let a = of("a", "");
     assert_eq!(a.peers, "a:1");
-    assert_eq!(a.join, ["a:1"]);
+    assert_eq!(a.join, ["b:1"]);
     assert_eq!(a.create_with, ["b:1", "c:1"]);
     assert_eq!(of("b", "").join, ["a:1"]);
     assert_eq!(of("b", "").create_with, ["a:1", "c:1"]);

@@ -14,7 +14,6 @@ mod key;
 use std::fs::File;
 use std::hash::{BuildHasher, RandomState};
 use std::io::Read;
-use std::iter::once;
 use std::path::Path;
 use std::sync::Arc;
 
@@ -83,13 +82,7 @@ pub(crate) enum Answer {
 
 /// Encodes and decodes packets. If there is a key, the packets are encrypted.
 #[derive(Clone)]
-pub(crate) struct Wire(Option<Arc<Keys>>);
-
-struct Keys {
-    shared: Prk,
-    /// Only for decrypting: see [`key::sent_by_previous_release`].
-    previous: Vec<Prk>,
-}
+pub(crate) struct Wire(Option<Arc<Prk>>);
 
 impl Wire {
     pub(crate) fn load(key_file: Option<&Path>) -> Result<Self, Error> {
@@ -113,12 +106,9 @@ impl Wire {
 
     fn with_key(file: &[u8]) -> Self {
         let text = key::as_text(file);
-        let previous = text.iter().flat_map(|it| key::sent_by_previous_release(it));
+        let secret = text.as_ref().map_or(file, String::as_bytes);
         let salt = Salt::new(HKDF_SHA256, b"gossip 1");
-        Wire(Some(Arc::new(Keys {
-            shared: salt.extract(text.as_ref().map_or(file, String::as_bytes)),
-            previous: previous.map(|it| salt.extract(&it)).collect(),
-        })))
+        Wire(Some(Arc::new(salt.extract(secret))))
     }
 
     /// Returns the datagram for a packet, or `None` if the operating system provides no random
@@ -129,7 +119,7 @@ impl Wire {
             body.resize(QUESTION, 0);
         }
         match &self.0 {
-            Some(keys) => encrypt(&keys.shared, body),
+            Some(shared) => encrypt(shared, body),
             None => Some([&[PLAIN], &body[..]].concat()),
         }
     }
@@ -137,9 +127,7 @@ impl Wire {
     pub(crate) fn decode(&self, datagram: &[u8]) -> Result<Packet, &'static str> {
         let body = match (datagram, &self.0) {
             ([PLAIN, body @ ..], None) => body.to_vec(),
-            ([ENCRYPTED, sealed @ ..], Some(keys)) => once(&keys.shared)
-                .chain(&keys.previous)
-                .find_map(|shared| decrypt(shared, sealed))
+            ([ENCRYPTED, sealed @ ..], Some(shared)) => decrypt(shared, sealed)
                 .ok_or("it is damaged, or its sender uses a different gossip key")?,
             ([PLAIN, ..], Some(_)) => return Err("its sender has no gossip key"),
             ([ENCRYPTED, ..], None) => {
@@ -171,7 +159,6 @@ fn encrypt(shared: &Prk, mut body: Vec<u8>) -> Option<Vec<u8>> {
 fn decrypt(shared: &Prk, sealed: &[u8]) -> Option<Vec<u8>> {
     let (salt, body) = sealed.split_at_checked(SALT)?;
     let (key, nonce) = derive(shared, salt)?;
-    // A failed attempt overwrites its buffer, and the next key needs the original.
     let mut body = body.to_vec();
     let opened = key.open_in_place(nonce, Aad::empty(), &mut body).ok()?;
     Some(opened.to_vec())

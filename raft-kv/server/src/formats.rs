@@ -11,9 +11,9 @@
 //! | the places of a member's files | [`MEMBER_DIRECTORY_SINCE_VERSION`] | | `server/directory.rs` |
 //! | the store's file | `key-value store 1` or `2` | `redb` tables | `tables.rs` in `raft-kv-store` |
 //! | a snapshot of the store | `key-value store\x01` | length-prefixed records | `snapshot.rs` in `raft-kv-store` |
-//! | a backup | [`ETCD_BACKUPS_SINCE_VERSION`] | etcd's bbolt database, SHA-256 | [`backup`](crate::backup) |
-//! | a backup of an older cluster version | that of its snapshot | snapshot, padding, length, SHA-256 | [`backup`](crate::backup) |
-//! | password hashes | [`BCRYPT_SINCE_VERSION`] | bcrypt or Argon2id, as text | `state/access/hashes.rs` |
+//! | a backup | | etcd's bbolt database, SHA-256 | [`backup`](crate::backup) |
+//! | an older backup, which is only read | that of its snapshot | snapshot, padding, length, SHA-256 | [`backup`](crate::backup) |
+//! | password hashes | | bcrypt or Argon2id, as text | `state/access/hashes.rs` |
 //! | records | [`CLUSTER_VERSION`] | see the constants in this module | |
 //! | gossip packets | their first byte | `postcard` | `wire.rs` in `raft-kv-gossip` |
 //!
@@ -38,26 +38,16 @@ pub const LIMITS_SINCE_VERSION: u32 = 2;
 /// the default number of operations.
 pub const RAISED_LIMITS_SINCE_VERSION: u32 = 3;
 
-/// The first cluster version whose backups have etcd's format. Older programs cannot restore it.
-pub const ETCD_BACKUPS_SINCE_VERSION: u32 = 3;
-
-/// The first cluster version that hashes new passwords with bcrypt. Older programs cannot verify it.
-pub const BCRYPT_SINCE_VERSION: u32 = 3;
-
 /// The bucket of a backup that holds all records, by name. etcd keeps it, and ignores it.
 pub(crate) const RECORDS_BUCKET: &str = "raft-kv";
 
 /// Names the hash of the keys in the store that a backup came from, as 4 little-endian bytes. In
 /// etcd's format, this is a bucket and its only key. In the stream format, this text and the hash
-/// begin the padding. Older programs neither write nor read it.
+/// begin the padding. The oldest backups lack it.
 pub(crate) const SOURCE_HASH: &str = "raft-kv-source-hash";
 
-/// Follows the bytes of [`SOURCE_HASH`] if the member could reach no leader. Older programs and
-/// etcd ignore it.
+/// Follows the bytes of [`SOURCE_HASH`] if the member could reach no leader. etcd ignores it.
 pub(crate) const CUT_OFF_MARK: &[u8] = b"cut off";
-
-/// The first cluster version in which `MemberAdd` reserves a Raft id.
-pub const RESERVATIONS_SINCE_VERSION: u32 = 3;
 
 /// The first cluster version in which the sender of a command is a header of its entry.
 pub const HEADERS_SINCE_VERSION: u32 = 4;

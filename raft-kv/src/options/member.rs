@@ -484,10 +484,9 @@ impl MemberOptions {
             }
             (ClusterState::Existing, Some(_)) => settings.join = members.into_values().collect(),
             (_, None) => {}
-            // Programs of cluster version 1 let the member whose name sorts first create the
-            // cluster. Naming it here keeps a mix of old and new programs from creating two.
-            (ClusterState::New, Some((first, peer))) => {
-                settings.join = vec![if *first < name { peer } else { &own }.clone()];
+            // With an address to join, a member that has lost its directory replaces its former self.
+            (ClusterState::New, Some((_, peer))) => {
+                settings.join = vec![peer.clone()];
                 settings.create_with = members.into_values().collect();
             }
         }

@@ -16,7 +16,6 @@ mod values;
 
 use std::path::PathBuf;
 
-use raft_kv_server::formats::{HEADERS_SINCE_VERSION, MEMBER_DIRECTORY_SINCE_VERSION};
 use raft_kv_server::server::Settings;
 
 use crate::run::Plan;
@@ -29,7 +28,7 @@ pub use maintenance::MaintenanceOptions;
 pub use member::MemberOptions;
 use monitoring::MonitoringOptions;
 pub use tls::TlsOptions;
-use values::{Switch, Url, cache_size};
+use values::{Switch, Url, cache_size, cluster_version};
 
 /// All options of a member.
 #[derive(Debug, clap::Args)]
@@ -57,9 +56,9 @@ pub struct Options {
     /// Keep the cluster at or below this version, so that the members can still be rolled back
     ///
     /// Without this option, the cluster moves to the newest version as soon as all members support
-    /// it. From then on, it refuses older programs
+    /// it. From then on, it refuses older programs. The lowest value is 5
     #[arg(long, value_name = "VERSION", env = "RAFT_KV_MAX_CLUSTER_VERSION")]
-    #[arg(value_parser = clap::value_parser!(u32).range(1..))]
+    #[arg(value_parser = cluster_version)]
     max_cluster_version: Option<u32>,
 
     /// The memory for all caches together, such as 256MiB or 2GiB. The default is 32MiB
@@ -129,10 +128,6 @@ impl Options {
         plan.serve.allows_other_files = true;
         plan.serve.cache_bytes = self.cache_size;
         plan.max_cluster_version = self.max_cluster_version.unwrap_or(u32::MAX);
-        // The store's newest format came with the same version as the headers.
-        plan.serve.restores_to_newest_format = plan.max_cluster_version >= HEADERS_SINCE_VERSION;
-        plan.serve.uses_member_directory =
-            plan.max_cluster_version >= MEMBER_DIRECTORY_SINCE_VERSION;
         plan.token = self.member.token(&plan.settings.directory);
         plan.serve.has_peer_tls = addresses.has_peer_tls;
         plan.serve.admits_any_peer =

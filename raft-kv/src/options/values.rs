@@ -8,6 +8,9 @@ use raft_node::address::{AddressError, host_and_port};
 
 use super::etcd::{FALSE, TRUE, is_one_of};
 
+/// The cluster version of the previous release, 61b1efdc, which is the only one to roll back to.
+const LOWEST_HOLD: u32 = 5;
+
 /// The units of Go's durations, in nanoseconds.
 const UNITS: [(&str, u64); 8] = [
     ("ns", 1),
@@ -41,6 +44,11 @@ pub(super) enum ValueError {
     SmallCache,
     #[error("expected true or false")]
     Switch,
+    #[error(
+        "expected {LOWEST_HOLD} or more. Remove the option: no program that needs a lower version \
+         can run in a cluster with this one"
+    )]
+    ClusterVersion,
 }
 
 /// An address, and the scheme that it was written with.
@@ -148,6 +156,12 @@ impl Switch for clap::Arg {
             .default_missing_value("true")
             .default_value(if default { "true" } else { "false" })
     }
+}
+
+/// Parses the version at which to hold the cluster.
+pub(super) fn cluster_version(text: &str) -> Result<u32, ValueError> {
+    let version = text.parse().ok().filter(|it| *it >= LOWEST_HOLD);
+    version.ok_or(ValueError::ClusterVersion)
 }
 
 /// Parses the size of the caches. The units are those of Kubernetes, with an optional `B`.

@@ -89,44 +89,6 @@ pub fn split(image: Image, each: impl FnMut(Change) -> io::Result<()>) -> io::Re
     head.ok_or_else(damaged)
 }
 
-/// Writes an image of the store to `to`, after `edit` has changed its head.
-pub fn write_edited(
-    image: Image,
-    edit: fn(&mut Head) -> io::Result<()>,
-    to: &mut dyn Write,
-) -> io::Result<()> {
-    let head = Some(Vec::new());
-    image(&mut Editor { head, edit, to })
-}
-
-struct Editor<'w> {
-    /// The beginning of the head, until all of it has arrived.
-    head: Option<Vec<u8>>,
-    edit: fn(&mut Head) -> io::Result<()>,
-    to: &'w mut dyn Write,
-}
-
-impl Write for Editor<'_> {
-    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        let Some(pending) = &mut self.head else {
-            return self.to.write(bytes);
-        };
-        pending.extend_from_slice(bytes);
-        let mut rest = Input(pending);
-        if let Some(mut head) = rest.attempt(Input::head).transpose()? {
-            (self.edit)(&mut head)?;
-            head.write(&mut self.to)?;
-            self.to.write_all(rest.0)?;
-            self.head = None;
-        }
-        Ok(bytes.len())
-    }
-
-    fn flush(&mut self) -> io::Result<()> {
-        self.to.flush()
-    }
-}
-
 /// Parses the bytes of a snapshot as they are written.
 struct Splitter<F> {
     /// The beginning of the next item.

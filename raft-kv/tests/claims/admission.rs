@@ -366,24 +366,13 @@ async fn an_added_learner_keeps_its_id_and_its_role_until_any_member_promotes_it
 #[tokio::test]
 async fn an_added_member_can_move_or_be_removed_before_it_starts_and_then_keeps_its_id() {
     let sandbox = Sandbox::new();
-    let mut a = sandbox.plain("a", "--max-cluster-version 2");
+    let mut a = sandbox.plain("a", "");
     let [mut b, c] = ["b", "c"].map(|name| sandbox.plain(name, ""));
     a.start().await;
-    let refused = add(&a, &b.peer, true).await.unwrap_err();
-    assert!(refused.contains("needs cluster version 3"), "{refused}");
-    let placeholder = add(&a, &b.peer, false).await.unwrap();
-    a.stop().await;
-    a.options = a.options.replace("--max-cluster-version 2", "");
-    a.start().await;
-
     let mut cluster = ClusterClient::new(a.channel());
-    let withdrawn = until("version 3", async || add(&a, &c.peer, true).await.ok()).await;
-    for id in [placeholder, withdrawn] {
-        cluster
-            .member_remove(MemberRemoveRequest { id })
-            .await
-            .unwrap();
-    }
+    let withdrawn = add(&a, &c.peer, true).await.unwrap();
+    let request = MemberRemoveRequest { id: withdrawn };
+    cluster.member_remove(request).await.unwrap();
     let id = add(&a, &c.peer, false).await.unwrap();
     assert_ne!(id, withdrawn);
     lists(&a, &[(1, "a", false), (id, "", false)]).await;

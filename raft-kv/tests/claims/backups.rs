@@ -7,7 +7,6 @@ use std::process::Command;
 use std::time::UNIX_EPOCH;
 
 use harness::{SmallDisk, needs};
-use raft_kv_server::formats::ETCD_BACKUPS_SINCE_VERSION;
 use raft_kv_server::proto::etcdserverpb::maintenance_client::MaintenanceClient;
 use raft_kv_server::proto::etcdserverpb::{
     AlarmRequest, AlarmType, HashKvRequest, SnapshotRequest, WatchCreateRequest,
@@ -37,15 +36,6 @@ pub(crate) async fn snapshot(member: &Member) -> Vec<u8> {
 pub(crate) async fn verified(sandbox: &Sandbox, member: &Member) -> Result<String, String> {
     fs::write(sandbox.path("backup"), snapshot(member).await).unwrap();
     sandbox.run("verify backup")
-}
-
-/// Waits until the cluster of a member that has just started has raised its version.
-async fn writes_etcds_format(member: &Member) {
-    until("the cluster version", async || {
-        let version = member.metric("raft_kv_cluster_version").await?;
-        (version >= f64::from(ETCD_BACKUPS_SINCE_VERSION)).then_some(())
-    })
-    .await;
 }
 
 #[tokio::test]
@@ -110,14 +100,12 @@ async fn a_backup_restored_with_the_same_list_on_every_host_starts_in_any_order(
         let answer = next(&mut watch(member, resumed).await).await;
         assert_eq!((answer.canceled, answer.compact_revision), (true, bumped));
     }
-    writes_etcds_format(&a).await;
 }
 
 #[tokio::test]
 async fn a_restored_cluster_has_the_keys_and_never_reuses_a_revision() {
     let sandbox = Sandbox::new();
     let old = sandbox.member("old", "").await;
-    writes_etcds_format(&old).await;
     old.put("color", "red").await;
     let revision = old.put("color", "blue").await;
     fs::write(sandbox.path("backup"), snapshot(&old).await).unwrap();
@@ -242,7 +230,7 @@ async fn a_restored_revision_has_at_most_14_digits_unless_clients_have_seen_more
     assert!(restored_revision(&sandbox, "backup --data-dir short") < 10_u128.pow(14));
 
     let now = || UNIX_EPOCH.elapsed().unwrap().as_micros();
-    // The previous release restored to the Unix time in microseconds.
+    // An early release restored to the Unix time in microseconds.
     for (name, bump) in [("ahead", 5 * 10_u128.pow(13)), ("released", now())] {
         let arguments = format!("backup --data-dir {name}.etcd --bump-revision {bump}");
         restored_revision(&sandbox, &arguments);
@@ -356,9 +344,9 @@ const LOCAL_BACKUPS: &str = "raft_kv_local_backups_total";
 #[tokio::test]
 async fn a_member_that_can_reach_no_leader_sends_its_own_data_and_counts_that() {
     // Stopped processes keep their connections open, like machines that have lost power.
-    let lose_majority = async |signal, options| {
+    let lose_majority = async |signal| {
         let sandbox = Sandbox::new();
-        let mut members = sandbox.listed(options);
+        let mut members = sandbox.listed("");
         start_all(&mut members).await;
         members[0].put("key", "value").await;
         verified(&sandbox, &members[0]).await.unwrap();
@@ -378,11 +366,7 @@ async fn a_member_that_can_reach_no_leader_sends_its_own_data_and_counts_that() 
         let new = sandbox.member("new", "").await;
         assert!(verified(&sandbox, &new).await.unwrap().contains("1 key"));
     };
-    tokio::join!(
-        lose_majority("KILL", ""),
-        lose_majority("STOP", ""),
-        lose_majority("KILL", "--max-cluster-version 2")
-    );
+    tokio::join!(lose_majority("KILL"), lose_majority("STOP"));
 }
 
 /// Returns a backup with one key, from a member that has lost its majority.
@@ -390,7 +374,6 @@ async fn cut_off_backup() -> Vec<u8> {
     let sandbox = Sandbox::new();
     let mut members = sandbox.listed("");
     start_all(&mut members).await;
-    writes_etcds_format(&members[0]).await;
     members[0].put("key", "value").await;
     members[1..].iter_mut().for_each(Member::kill);
     verified(&sandbox, &members[0]).await.unwrap_err();

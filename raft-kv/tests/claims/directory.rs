@@ -6,10 +6,6 @@ use std::process::Command;
 
 use crate::identity::serves;
 use crate::support::{Member, Sandbox, output};
-use crate::versions::reaches;
-
-/// The last cluster version whose members keep their files in the data directory itself.
-const HOLD: &str = "--max-cluster-version 4";
 
 pub(crate) fn names(directory: &Path) -> Vec<String> {
     let files = fs::read_dir(directory).unwrap().flatten();
@@ -29,18 +25,24 @@ async fn keys(member: &Member) -> i64 {
     member.all_at(0).await.unwrap().count
 }
 
+/// Gives the stopped member `a` the layout of cluster version 4 and lower, unless it has it.
+pub(crate) fn flatten(sandbox: &Sandbox) {
+    let script = "cd a.etcd; test -d member || exit 0
+        for it in member/snap/*; do mv $it store.redb${it#member/snap/db}; done
+        rmdir member/snap; mv member/* .; rmdir member";
+    shell(sandbox, script);
+}
+
 /// Leaves a flat directory with two keys, of which the second is only in the log.
 async fn flat(sandbox: &Sandbox) -> Member {
-    let mut member = sandbox.plain("a", HOLD);
+    let mut member = sandbox.plain("a", "");
     member.start().await;
-    reaches(&member, 4.0).await;
     member.put("saved", "1").await;
     member.stop().await;
     member.start().await;
     member.put("logged", "2").await;
     member.kill();
-    assert!(!sandbox.path("a.etcd/member").exists());
-    member.options = member.options.replace(HOLD, "");
+    flatten(sandbox);
     member
 }
 
@@ -112,7 +114,7 @@ async fn the_files_of_the_operator_are_neither_taken_for_data_nor_moved() {
 async fn a_folder_with_the_name_of_a_stage_is_reported_and_left_alone() {
     for is_flat in [false, true] {
         let sandbox = Sandbox::new();
-        let mut member = sandbox.plain("a", if is_flat { HOLD } else { "" });
+        let mut member = sandbox.plain("a", "");
         member.start().await;
         member.put("key", "value").await;
         member.stop().await;
@@ -123,6 +125,9 @@ async fn a_folder_with_the_name_of_a_stage_is_reported_and_left_alone() {
             "mkdir snap; touch snap/notes peers.txt",
             "touch lock store.redb",
         ] {
+            if is_flat {
+                flatten(&sandbox);
+            }
             let make = format!("for s in {stages}; do rm -rf $s; mkdir $s; (cd $s; {fill}); done");
             shell(
                 &sandbox,

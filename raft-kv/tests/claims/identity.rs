@@ -208,14 +208,12 @@ async fn the_last_initial_member_completes_a_majority_with_either_of_the_others(
 }
 
 /// Starts two of three members, and kills the first one that writes `file`.
-async fn lose_the_first_to_write(file: &str, is_wiped: bool, options: &str) {
-    eprintln!("killed at {file}; wiped: {is_wiped}; options: {options}");
+async fn lose_the_first_to_write(file: &str, is_wiped: bool) {
+    eprintln!("killed at {file}; wiped: {is_wiped}");
     let sandbox = Sandbox::new();
-    let mut members = sandbox.listed(options);
+    let mut members = sandbox.listed("");
     members[..2].iter_mut().for_each(Member::spawn);
-    // A member that is held at an older version has no subdirectory.
-    let inner = if options.is_empty() { "member" } else { "." };
-    let paths = ["a", "b"].map(|name| sandbox.path(&format!("{name}.etcd/{inner}/{file}")));
+    let paths = ["a", "b"].map(|name| sandbox.path(&format!("{name}.etcd/member/{file}")));
     let start = std::time::Instant::now();
     let lost = loop {
         if let Some(lost) = paths.iter().position(|path| path.exists()) {
@@ -228,11 +226,7 @@ async fn lose_the_first_to_write(file: &str, is_wiped: bool, options: &str) {
     members[2].start().await;
     members[2].put("color", "blue").await;
     // The missing founder must not hold the cluster at version 1.
-    let version = if options.is_empty() {
-        raft_kv_server::formats::CLUSTER_VERSION
-    } else {
-        3
-    };
+    let version = raft_kv_server::formats::CLUSTER_VERSION;
     crate::versions::reaches(&members[2], version.into()).await;
     if is_wiped {
         wipe(&sandbox, NAMES[lost]);
@@ -243,7 +237,7 @@ async fn lose_the_first_to_write(file: &str, is_wiped: bool, options: &str) {
 
 #[tokio::test]
 async fn the_other_members_finish_what_a_killed_founder_has_begun() {
-    lose_the_first_to_write("initial-members.txt", false, "--max-cluster-version 3").await;
+    lose_the_first_to_write("initial-members.txt", false).await;
     if std::env::var("CI_ALL").is_ok_and(|it| it == "1") {
         for file in [
             "vote",
@@ -253,8 +247,8 @@ async fn the_other_members_finish_what_a_killed_founder_has_begun() {
             "snap/db",
         ] {
             tokio::join!(
-                lose_the_first_to_write(file, false, ""),
-                lose_the_first_to_write(file, true, ""),
+                lose_the_first_to_write(file, false),
+                lose_the_first_to_write(file, true),
             );
         }
     }
@@ -268,7 +262,7 @@ async fn initial_members_of_two_releases_form_one_cluster() {
     };
     for older in [&[0][..], &[0, 1], &[2]] {
         let sandbox = Sandbox::new();
-        let mut members = sandbox.listed("--max-cluster-version 4");
+        let mut members = sandbox.listed("");
         for at in older {
             members[*at].program = (&old).into();
         }

@@ -5,7 +5,8 @@ use raft_kv_server::proto::etcdserverpb::request_op::Request;
 use raft_kv_server::proto::etcdserverpb::{Compare, RangeRequest, RequestOp, TxnRequest};
 use tonic::Code;
 
-use crate::support::{Sandbox, put, until};
+use crate::support::{Sandbox, put};
+use crate::versions::cluster_at;
 
 /// A transaction with one put, followed by `count` copies of `request`.
 fn put_and(count: usize, request: Request) -> TxnRequest {
@@ -24,13 +25,7 @@ fn put_and(count: usize, request: Request) -> TxnRequest {
 async fn transactions_that_read_too_much_are_refused_at_every_cluster_version() {
     for version in [1, 2, 3, 4] {
         let sandbox = Sandbox::new();
-        let mut member = sandbox.plain("a", &format!("--max-cluster-version {version}"));
-        member.start().await;
-        until("the cluster version", async || {
-            let reached = member.metric("raft_kv_cluster_version").await;
-            (reached == Some(f64::from(version))).then_some(())
-        })
-        .await;
+        let [mut member, _second, _third] = cluster_at(&sandbox, version).await;
         let revision = member.put("big", &"x".repeat(1_500_000)).await;
         let mut client = KvClient::new(member.channel());
 

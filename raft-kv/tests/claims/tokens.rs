@@ -13,6 +13,7 @@ use tonic::Code;
 
 use crate::backups::etcd::Etcd;
 use crate::support::{Member, Sandbox, http, output, put, until};
+use crate::versions::cluster_at;
 
 /// Creates keys in all the usual formats, or says that the test is skipped.
 fn create_keys(sandbox: &Sandbox) -> Option<()> {
@@ -191,33 +192,40 @@ async fn each_renewal_on_a_stream_is_a_use_of_its_token() {
     assert_eq!(renew_with("b", jwt).await, (Err(expired), expired));
 }
 
-/// Restores the file `backup` as a cluster of its own, and logs in there.
-async fn copy(etcd: &Etcd, name: &str, options: &str) -> (Member, String) {
-    let mut copy = etcd.sandbox.plain(name, options);
-    let restore = format!("restore backup --data-dir {name}.etcd");
-    etcd.sandbox.run(&restore).unwrap();
-    copy.start().await;
-    let token = log_in(&copy).await.unwrap();
-    assert_eq!(write(&copy, &token).await, Code::Ok);
+/// Restores the file `backup` as a cluster of `size` members, and logs in there. At most two of them
+/// start, so a larger cluster stays at version 1.
+async fn copy(etcd: &Etcd, name: &str, size: usize) -> (Vec<Member>, String) {
+    let names: Vec<_> = (0..size).map(|at| format!("{name}{at}")).collect();
+    let mut copy: Vec<_> = names.iter().map(|it| etcd.sandbox.plain(it, "")).collect();
+    let list = names.iter().zip(&copy);
+    let list: Vec<_> = list
+        .map(|(name, it)| format!("{name}={}", it.peer))
+        .collect();
+    for (name, member) in names.iter().zip(&mut copy).take(2) {
+        let mut restore = format!("restore backup --name {name}");
+        if size > 1 {
+            restore = format!("{restore} --initial-cluster {}", list.join(","));
+        }
+        etcd.sandbox.run(&restore).unwrap();
+        member.spawn();
+    }
+    let token = until("a login", async || log_in(&copy[0]).await.ok()).await;
+    assert_eq!(write(&copy[0], &token).await, Code::Ok);
     (copy, token)
 }
 
 #[tokio::test]
 async fn a_login_at_a_restored_copy_opens_neither_the_original_nor_another_copy() {
-    for options in ["", "--max-cluster-version 4", "--max-cluster-version 2"] {
+    for (version, size) in [(5, 1), (4, 3), (2, 3)] {
         let Some(etcd) = Etcd::recent() else { return };
-        let mut original = etcd.sandbox.plain("original", options);
-        original.start().await;
-        enable_users(&etcd, &original);
-        etcd.as_root(&original, "snapshot save backup");
-        let (first, _) = copy(&etcd, "first", options).await;
-        let (_, token) = copy(&etcd, "second", options).await;
-        for other in [&original, &first] {
-            assert_eq!(
-                write(other, &token).await,
-                Code::Unauthenticated,
-                "{options}"
-            );
+        let original = cluster_at(&etcd.sandbox, version).await;
+        enable_users(&etcd, &original[0]);
+        etcd.as_root(&original[0], "snapshot save backup");
+        let (first, _) = copy(&etcd, "first", size).await;
+        let (_, token) = copy(&etcd, "second", size).await;
+        for other in [&original[0], &first[0]] {
+            let code = write(other, &token).await;
+            assert_eq!(code, Code::Unauthenticated, "version {version}");
         }
     }
 }
@@ -225,14 +233,12 @@ async fn a_login_at_a_restored_copy_opens_neither_the_original_nor_another_copy(
 #[tokio::test]
 async fn the_key_in_a_backup_of_an_older_release_is_retired_with_cluster_version_5() {
     let Some(etcd) = Etcd::recent() else { return };
-    let mut member = etcd.sandbox.plain("a", "--max-cluster-version 4");
-    member.start().await;
+    let [mut member, _second, mut third] = cluster_at(&etcd.sandbox, 4).await;
     enable_users(&etcd, &member);
     let old = log_in(&member).await.unwrap();
     assert_eq!(write(&member, &old).await, Code::Ok);
 
-    member.options = member.options.replace("--max-cluster-version 4", "");
-    restart(&mut member, "").await;
+    third.start().await;
     until("the end of the old key", async || {
         (write(&member, &old).await == Code::Unauthenticated).then_some(())
     })

@@ -1,8 +1,6 @@
 //! A rolling upgrade, a rollback and a final upgrade, while clients write.
 //!
-//! `PREVIOUS_RELEASE` is the path of the old binary, which `.ci/previous-release` builds. The
-//! ignored test needs `OLDEST_RELEASE`, from `.ci/previous-release oldest`: that program knows only
-//! cluster version 1, so it shows whether a held cluster really keeps to the old formats.
+//! `PREVIOUS_RELEASE` is the path of the old binary, which `.ci/previous-release` builds.
 
 use std::cell::Cell;
 use std::error::Error;
@@ -29,29 +27,16 @@ const PREVIOUS_VERSION: u32 = 5;
 /// Members save often, so that each version opens files that the other one has written.
 const OPTIONS: &str = "--snapshot-count 10";
 
-/// An old program, and the cluster version at which it runs.
+/// The previous release, and the cluster version at which it is held.
 struct Release {
     program: PathBuf,
     version: u32,
-    /// Makes this program stay at `version`.
-    options: String,
 }
 
 impl Release {
     fn previous(version: u32) -> Option<Self> {
-        Some(Release {
-            program: needs::variable("PREVIOUS_RELEASE")?,
-            version,
-            options: hold(version),
-        })
-    }
-
-    fn oldest() -> Option<Self> {
-        Some(Release {
-            program: needs::variable("OLDEST_RELEASE")?,
-            version: 1,
-            options: String::new(),
-        })
+        let program = needs::variable("PREVIOUS_RELEASE")?;
+        Some(Release { program, version })
     }
 }
 
@@ -250,7 +235,7 @@ impl Cluster {
         let options = members.each_ref().map(|member| member.options.clone());
         for member in &mut members {
             member.program.clone_from(&old.program);
-            member.options += &old.options;
+            member.options += &hold(old.version);
         }
         start_all(&mut members).await;
         let written = Cell::new(0);
@@ -307,16 +292,6 @@ impl Cluster {
         self.check().await;
     }
 
-    /// Kills all members, and starts them with another program. `saves` replaces [`OPTIONS`].
-    async fn switch(&mut self, program: &Path, saves: &str, options: &str) {
-        for (member, own) in self.members.iter_mut().zip(&self.options) {
-            member.kill();
-            member.program = program.into();
-            member.options = own.replace(OPTIONS, saves) + options;
-        }
-        start_all(&mut self.members).await;
-    }
-
     /// Checks that every member has each key of the background client once, and the same hash.
     async fn check(&self) {
         let all = have_the_same_keys(&self.members.each_ref()).await;
@@ -346,14 +321,22 @@ async fn upgrade_and_roll_back(old: &Release) {
     })
     .await;
 
-    for index in 0..3 {
-        cluster.restart(index, new, &hold(old.version)).await;
+    // The new program cannot hold a lower version, but an old member still does.
+    let count = if old.version == PREVIOUS_VERSION {
+        3
+    } else {
+        2
+    };
+    for index in 0..count {
+        cluster.restart(index, new, &hold(PREVIOUS_VERSION)).await;
         assert_eq!(cluster.version_of(index).await, old_version);
     }
     cluster.verify_backup_with(&old.program).await;
 
-    for index in 0..3 {
-        cluster.restart(index, &old.program, &old.options).await;
+    for index in 0..count {
+        cluster
+            .restart(index, &old.program, &hold(old.version))
+            .await;
     }
     cluster.verify_backup_with(new).await;
 
@@ -384,7 +367,7 @@ async fn upgrade_and_roll_back(old: &Release) {
 async fn exchange_snapshots(old: &Release) {
     let sandbox = Sandbox::new();
     // The log of a restored cluster lacks the first entries, so a new member needs a snapshot.
-    let mut source = sandbox.plain("source", &old.options);
+    let mut source = sandbox.plain("source", &hold(old.version));
     source.program.clone_from(&old.program);
     source.start().await;
     change_keys(&source).await;
@@ -393,7 +376,7 @@ async fn exchange_snapshots(old: &Release) {
     restore.args(["restore", "backup", "--data-dir", "a.etcd"]);
     output(restore.current_dir(sandbox.path(""))).unwrap();
 
-    let mut a = sandbox.plain("a", &format!("{OPTIONS}{}", old.options));
+    let mut a = sandbox.plain("a", &format!("{OPTIONS}{}", hold(old.version)));
     a.program.clone_from(&old.program);
     a.start().await;
     use_leases(&a).await;
@@ -419,7 +402,7 @@ async fn exchange_snapshots(old: &Release) {
         change_keys(&b).await;
         use_leases(&b).await;
     }
-    let mut c = sandbox.plain("c", &format!("--join {}{}", b.client, old.options));
+    let mut c = sandbox.plain("c", &format!("--join {}{}", b.client, hold(old.version)));
     c.program.clone_from(&old.program);
     c.start().await;
     b.logged("took a snapshot").await;
@@ -446,108 +429,4 @@ async fn old_and_new_members_send_each_other_snapshots() {
     if let Some(old) = Release::previous(PREVIOUS_VERSION) {
         exchange_snapshots(&old).await;
     }
-}
-
-#[tokio::test]
-async fn old_and_new_members_gossip_however_their_keys_were_saved() {
-    let Some(old) = Release::previous(PREVIOUS_VERSION) else {
-        return;
-    };
-    let (old, new) = (&*old.program, Path::new(PROGRAM));
-    let sandbox = Sandbox::new();
-    let key = "c2VjcmV0c2VjcmV0c2VjcmV0c2VjcmV0c2VjcmV0c2U=";
-    let windows = format!("\u{feff}{key}\r\n");
-    let wide = windows.encode_utf16().flat_map(u16::to_le_bytes).collect();
-    let files = [
-        ("a", format!("{key}\r\n").into_bytes()),
-        ("b", windows.into_bytes()),
-        ("c", key.into()),
-        ("newline", format!("{key}\n").into_bytes()),
-        ("wide", wide),
-        ("comment", format!("# ours\n{key}\n").into_bytes()),
-    ];
-    for (name, contents) in &files {
-        fs::write(sandbox.path(&format!("{name}.key")), contents).unwrap();
-    }
-    let run = |program: &Path, line: &str| {
-        let mut command = Command::new(program);
-        output(command.args(line.split(' ')).current_dir(sandbox.path("")))
-    };
-    let mut members = ["a", "b", "c"].map(|name| {
-        let options = format!("--discover file:peers --gossip-key-file {name}.key");
-        sandbox.plain(name, &options)
-    });
-    let peers = members.each_ref().map(|member| &*member.peer).join("\n");
-    fs::write(sandbox.path("peers"), peers).unwrap();
-    // The new member and the old ones must find each other.
-    for (member, program) in members.iter_mut().zip([old, new, old]) {
-        member.program = program.into();
-        member.spawn();
-        member.logged("no cluster found yet").await;
-    }
-    run(old, "init --discover file:peers --gossip-key-file wide.key").unwrap();
-    for member in &members {
-        member.tolerates(1.0).await;
-    }
-
-    let ask = |program, member: &Member, name| {
-        let peer = &member.peer;
-        run(
-            program,
-            &format!("members {peer} --local --gossip-key-file {name}.key"),
-        )
-        .unwrap()
-    };
-    for (index, program) in [(1, old), (0, new), (1, new), (2, new)] {
-        members[index].stop().await;
-        members[index].program = program.into();
-        members[index].start().await;
-        for member in &members {
-            member.tolerates(1.0).await;
-        }
-        for member in &members {
-            until("all members to be alive", async || {
-                (ask(new, member, "newline").matches("alive").count() == 3).then_some(())
-            })
-            .await;
-            assert!(!member.log().contains("different gossip key"));
-        }
-    }
-    for (name, _) in &files {
-        assert!(ask(old, &members[0], name).contains("alive"), "{name}");
-    }
-}
-
-/// The later releases read the newer formats too, so only this one can prove that this program still
-/// writes the old ones. The two cannot share a cluster, so they take turns.
-#[tokio::test]
-#[ignore = "needs a second release; run it with --ignored"]
-async fn the_oldest_release_reads_what_a_held_cluster_writes() {
-    let Some(old) = Release::oldest() else {
-        return;
-    };
-    let new = Path::new(PROGRAM);
-    let mut cluster = Cluster::start(&old).await;
-    change_keys(&cluster.members[0]).await;
-    // In the first round, the log keeps all commands, and the third member gets them from there.
-    for saves in ["--snapshot-count 100000", OPTIONS] {
-        cluster.switch(new, saves, &hold(old.version)).await;
-        let [a, b, c] = &mut cluster.members;
-        c.stop().await;
-        use_everything(a, b).await;
-        let revision = a.put("last", saves).await;
-        let written = a.all_at(revision).await.unwrap().kvs;
-        cluster.verify_backup_with(&old.program).await;
-
-        cluster.switch(&old.program, saves, &old.options).await;
-        for member in &cluster.members {
-            assert_eq!(member.all_at(revision).await.unwrap().kvs, written);
-        }
-        use_everything(&cluster.members[2], &cluster.members[0]).await;
-        cluster.check().await;
-    }
-    cluster.verify_backup_with(new).await;
-    cluster.switch(new, OPTIONS, "").await;
-    use_everything(&cluster.members[0], &cluster.members[2]).await;
-    cluster.check().await;
 }

@@ -32,6 +32,10 @@ const VERSION_5: &str = "50137591.tar.gz";
 /// with the key `logged` only in its log.
 const WITHOUT_TLS: &str = "without-tls.tar.gz";
 
+/// Has `backup.db` in the stream format, with a hash. A member of 61b1efdc that was held at cluster
+/// version 2 wrote it, with one key, after it had lost its majority.
+const CUT_OFF_STREAM: &str = "cut-off-stream.tar.gz";
+
 /// The revision at which the recording ended.
 const REVISION: i64 = 16;
 
@@ -209,6 +213,7 @@ async fn restores_the_backup(archive: &str) {
     let report = sandbox.run("verify backup.db").unwrap();
     let summary = format!("9 keys at revision {REVISION}, hash {hash}");
     assert!(report.contains(&summary), "{report}");
+    assert_eq!(report.contains("etcd cannot restore"), archive == OLDEST);
     sandbox
         .run("restore backup.db --data-dir new --bump-revision 0")
         .unwrap();
@@ -234,6 +239,20 @@ async fn a_directory_of_the_oldest_release_opens_and_its_log_is_replayed() {
 #[tokio::test]
 async fn a_backup_of_the_oldest_release_is_verified_and_restored() {
     restores_the_backup(OLDEST).await;
+}
+
+#[test]
+fn a_backup_in_the_stream_format_keeps_the_mark_of_a_member_that_was_cut_off() {
+    let Some(sandbox) = extract(CUT_OFF_STREAM) else {
+        return;
+    };
+    for report in [
+        sandbox.run("verify backup.db").unwrap_err(),
+        sandbox.run("restore backup.db").unwrap(),
+    ] {
+        assert!(report.contains("1 key"), "{report}");
+        assert!(report.contains("was cut off"), "{report}");
+    }
 }
 
 #[tokio::test]

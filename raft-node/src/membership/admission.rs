@@ -164,8 +164,6 @@ pub(crate) struct Findings {
     pub(crate) incarnation: u64,
     /// The charter of the cluster, if a member has one.
     pub(crate) charter: Option<Charter>,
-    /// Whether a member runs an older release, which has no view.
-    pub(crate) has_older_member: bool,
 }
 
 /// What a new node does next.
@@ -224,15 +222,7 @@ impl Findings {
             this node was removed, or its list of initial members names a member of another cluster";
         let is_own = |address: &String| self.own.contains(address);
         let Some(view) = self.view() else {
-            // Older releases report only their peers. A cluster of listed nodes is this node's own.
-            let is_listed = self.known().all(|(_, it)| listed.contains(it));
-            return if self.is_incomplete && (!self.has_older_member || intent != Intent::Join) {
-                Verdict::Wait
-            } else if intent != Intent::Found || is_listed || self.has_predecessor() {
-                Verdict::Ask
-            } else {
-                Verdict::StayOut(UNEXPECTED)
-            };
+            return Verdict::Wait;
         };
         let tokens: Vec<u32> = self.views.iter().filter_map(|it| it.token).collect();
         let is_other = |token| !tokens.is_empty() && !tokens.contains(&token);

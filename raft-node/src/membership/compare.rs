@@ -33,7 +33,7 @@ use crate::lookup::has_several_addresses;
 use crate::start_error::{StartError, StartErrorKind};
 use crate::store::Stable;
 use crate::transport::{
-    Host, Local, Peer, Question, Reply, Survey, Transport, ask_if_supported, probe, survey,
+    Host, Local, Peer, Question, Reply, Survey, Transport, ask_probed, probe, survey,
 };
 
 /// The pause between two comparisons. It is shorter than an election timeout, so a node usually
@@ -43,8 +43,8 @@ const PAUSE_TICKS: u32 = 5;
 /// How long a node listens for a cluster that misses it, before it founds one by itself.
 const NEW_LISTENING: Duration = Duration::from_millis(300);
 
-/// How long a node listens if it was restored, or was refused before. Nodes of version 1 try to
-/// connect only once a second.
+/// How long a node listens if it was restored, or was refused before. After a refusal, a member
+/// tries to connect only once a second.
 const RESTORED_LISTENING: Duration = Duration::from_millis(1300);
 
 /// The file with the addresses of the running members of another cluster to which this node has
@@ -233,7 +233,7 @@ impl<T: Transport> Comparison<T> {
     /// this node. By now, `address` may lead to another node, whose answer does not count.
     async fn is_expected_by(&self, address: &str, peer: &Peer) -> bool {
         let hello = self.local.hello_to_probe();
-        let Ok(Some(Reply::View(Some(view)))) = ask_if_supported(
+        let Ok(Reply::View(Some(view))) = ask_probed(
             &self.transport,
             (address, peer),
             &hello,

@@ -1,7 +1,8 @@
 //! What a node without a cluster has agreed to.
 //!
-//! Normally, that is a [charter](super::charter). Older releases instead consent to one node, which
-//! founds the cluster as its only voter. A node never agrees to both at once.
+//! Normally, that is a [charter](super::charter). If one of the new nodes takes no seat, for
+//! example because it has a fixed id, they instead consent to one node, which founds the cluster as
+//! its only voter. A node never agrees to both at once.
 //!
 //! The rule: a node founds a cluster alone only with the consent of a majority of the initial members,
 //! collected within one attempt. A node gives its consent to one founder at a time, and stores it
@@ -28,8 +29,7 @@ use crate::transport::{
     ask_for_consent,
 };
 
-/// The vote of a node that has accepted a charter. It keeps the node from consenting to a founder,
-/// even after a rollback to a release that knows no charters.
+/// The vote of a node that has accepted a charter. It keeps the node from consenting to a founder.
 const FOR_CHARTER: u64 = u64::MAX;
 
 /// The durable state of a node that belongs to no cluster yet. Such a node has no use for
@@ -207,7 +207,7 @@ impl<'a, S: StableStore> Consent<'a, S> {
             .collect();
         let has_given_up = |vote| {
             survey.peers.values().any(|peer| {
-                matches!(peer, Peer::New { member, is_founding: Some(false) } if is_founder(vote, member))
+                matches!(peer, Peer::New { member, is_founding: false } if is_founder(vote, member))
             })
         };
         // Consent that was given during the survey may belong to a later attempt.
@@ -308,7 +308,7 @@ mod tests {
     fn seen(member: &Member, is_founding: bool) -> Survey {
         let peer = Peer::New {
             member: member.clone(),
-            is_founding: Some(is_founding),
+            is_founding,
         };
         Survey {
             peers: [(member.address.clone(), peer)].into(),

@@ -1,8 +1,7 @@
 //! The leader's task that compares the members' states. See [`crate::divergence`].
 //!
-//! An entry in the log could say where to compare, but older releases would stop at it, and an idle
-//! cluster would keep writing. So the leader names an entry that no member has passed yet, and
-//! polls the members for their digests.
+//! An entry in the log could say where to compare, but then an idle cluster would keep writing. So the
+//! leader names an entry that no member has passed yet, and polls the members for their digests.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -32,8 +31,7 @@ const POLLS: u32 = 100;
 /// The limit for [`StateCheck::lead`].
 const MAX_LEAD: u32 = 32;
 
-/// A member that keeps giving no digest is asked only once in this many rounds. An older release
-/// logs a warning each time.
+/// A member that keeps giving no digest is asked only once in this many rounds.
 const RETRY_ROUNDS: u32 = 16;
 
 impl<M: Machine> Node<M> {

@@ -63,9 +63,8 @@ pub(crate) enum Peer {
     /// A node that belongs to no cluster.
     New {
         member: Member,
-        /// Whether it is collecting consent to found a cluster. `None` for a node of version 1,
-        /// which neither asks for consent nor gives it.
-        is_founding: Option<bool>,
+        /// Whether it is collecting consent to found a cluster.
+        is_founding: bool,
     },
     /// A member of a cluster.
     Member {
@@ -155,8 +154,7 @@ async fn probe_once<T: Transport>(
     let mut opened = open(transport, address, &hello).await?;
     if opened.id == 0 {
         let is_founding = match reply(&mut opened, own).await {
-            Ok(Reply::Founding(is_founding)) => Some(is_founding),
-            Err(StreamError::Closed) => None,
+            Ok(Reply::Founding(is_founding)) => is_founding,
             Ok(_) => return Err(NoConnection::Later(StreamError::Unexpected.to_string())),
             Err(error) => return Err(NoConnection::Later(error.to_string())),
         };
@@ -204,34 +202,27 @@ pub(crate) async fn ask_for_consent<T: Transport>(
 }
 
 /// Sends a question to the node that a probe has found at `address`, and fails if that node has been
-/// replaced or has joined a cluster since. Returns `None` if its release does not know the question.
-pub(crate) async fn ask_if_supported<T: Transport>(
+/// replaced or has joined a cluster since.
+pub(crate) async fn ask_probed<T: Transport>(
     transport: &T,
     (address, peer): (&str, &Peer),
     own: &Hello,
     question: &Question,
-) -> Result<Option<Reply>, NoConnection> {
-    // A node that stops or finishes its start closes the connection too, but only once.
-    for _ in 0..2 {
-        let mut opened = open(transport, address, own).await?;
-        let was_new = matches!(peer, Peer::New { .. });
-        if peer.member() != Some(&opened.member) || was_new != (opened.id == 0) {
-            return Err(NoConnection::Later("the node has changed".to_owned()));
-        }
-        let asking = async {
-            if opened.id == 0 {
-                reply(&mut opened, own).await?;
-            }
-            opened.writer.send(question).await?;
-            reply(&mut opened, own).await
-        };
-        match asking.await {
-            Ok(reply) => return Ok(Some(reply)),
-            Err(StreamError::Closed | StreamError::Io(_)) => {}
-            Err(error) => return Err(NoConnection::Later(error.to_string())),
-        }
+) -> Result<Reply, NoConnection> {
+    let mut opened = open(transport, address, own).await?;
+    let was_new = matches!(peer, Peer::New { .. });
+    if peer.member() != Some(&opened.member) || was_new != (opened.id == 0) {
+        return Err(NoConnection::Later("the node has changed".to_owned()));
     }
-    Ok(None)
+    let asking = async {
+        if opened.id == 0 {
+            reply(&mut opened, own).await?;
+        }
+        opened.writer.send(question).await?;
+        reply(&mut opened, own).await
+    };
+    let answer = asking.await;
+    answer.map_err(|error| NoConnection::Later(error.to_string()))
 }
 
 /// The addresses of nodes in other clusters that expect one of their members at this node's address.
@@ -317,7 +308,7 @@ impl Starting {
                 Ok(())
             }
             (None, Phase::New | Phase::Founding) => {
-                // Send both frames in one write: a welcome alone identifies a node of version 1.
+                // Send both frames in one write: 61b1efdc takes a welcome alone for consent.
                 let added = writer.add(&HelloAnswer::Welcome { id: 0, member });
                 added.map_err(|_| StreamError::Unexpected)?;
                 let is_founding = phase == Phase::Founding;

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use raft_kernel::{Message, NodeId, SnapshotOutcome};
+use raft_kernel::{Message, SnapshotOutcome};
 use tokio::io::{AsyncRead, AsyncWrite, ReadHalf, WriteHalf};
 use tokio::time::{sleep, timeout};
 
@@ -68,8 +68,6 @@ impl<T: Transport, N: SnapshotStore> SendingSnapshots<T, N> {
     async fn try_to_send(&self, message: Message, addresses: &[String]) -> Result<(), String> {
         let info = snapshot_in(&message).and_then(referred);
         let info = info.ok_or("the message has no snapshot")?;
-        let space = self.upkeep.space_to_restore(info.index);
-        let space = space.map(|bytes| Question::SpaceToRestore(info.index, bytes));
         // Keep the snapshot open for all attempts, because a newer snapshot may replace it.
         let snapshots = self.snapshots.clone();
         let held = blocking(move || snapshots.send(&info).map(|sent| (sent, info))).await?;
@@ -80,12 +78,7 @@ impl<T: Transport, N: SnapshotStore> SendingSnapshots<T, N> {
         let mut cause = None;
         for address in addresses.iter().cycle() {
             let mut at = 0;
-            let attempt = async {
-                if let Some(space) = &space {
-                    self.announce(message.to, address, space).await?;
-                }
-                self.attempt(&message, address, &sent, &info, &mut at).await
-            };
+            let attempt = self.attempt(&message, address, &sent, &info, &mut at);
             let why = match attempt.await {
                 Ok(()) => return Ok(()),
                 Err(why) => why,
@@ -105,17 +98,6 @@ impl<T: Transport, N: SnapshotStore> SendingSnapshots<T, N> {
         Err("its address is not known".to_owned())
     }
 
-    /// Tells the receiver how much space it needs. This takes a connection of its own, because an
-    /// older node closes the connection instead of answering.
-    async fn announce(&self, to: NodeId, address: &str, space: &Question) -> Result<(), String> {
-        let opened = open(&self.transport, address, &self.local.hello(to)).await;
-        let mut opened = opened.map_err(|why| why.to_string())?;
-        let sent = opened.writer.send(space).await;
-        sent.map_err(|error| error.to_string())?;
-        let ended = timeout(PIECE_TIME, opened.reader.next::<Reply>()).await;
-        ended.map(drop).map_err(|_| StreamError::Silent.to_string())
-    }
-
     /// Makes one attempt, and sets `at` to the offset that was reached.
     async fn attempt(
         &self,
@@ -130,6 +112,12 @@ impl<T: Transport, N: SnapshotStore> SendingSnapshots<T, N> {
         let opened = opened.map_err(|why| why.to_string())?;
         let (mut reader, mut writer) = (opened.reader, opened.writer);
         let failed = |error: StreamError| error.to_string();
+        if let Some(bytes) = self.upkeep.space_to_restore(info.index) {
+            let space = Question::SpaceToRestore(info.index, bytes);
+            writer.send(&space).await.map_err(failed)?;
+            let answer = timeout(PIECE_TIME, reader.next::<Reply>()).await;
+            answer.unwrap_or(Err(StreamError::Silent)).map_err(failed)?;
+        }
         let (to, message) = (message.to, message.clone());
         writer
             .send(&Question::Snapshot { message })

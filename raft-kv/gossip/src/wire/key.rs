@@ -33,21 +33,3 @@ fn without_comments(text: &str) -> Option<String> {
     let has_key = rest.split_whitespace().any(|word| word.len() >= MIN_KEY);
     has_key.then_some(rest)
 }
-
-/// The secrets with which the release 55ce5e6a may encrypt, if its file has this key. It accepts
-/// the key itself, but sends with the exact contents of its file if they are one of these.
-///
-/// Only a rolling upgrade from that release needs this function.
-pub(super) fn sent_by_previous_release(key: &str) -> Vec<Vec<u8>> {
-    let mut forms = Vec::new();
-    for newline in ["\n", "\r\n"] {
-        for end in [newline, ""] {
-            let plain = key.trim_end().replace('\n', newline) + end;
-            let marked = format!("\u{feff}{plain}");
-            let wide = marked.encode_utf16().flat_map(u16::to_le_bytes).collect();
-            forms.extend([plain.into_bytes(), marked.into_bytes(), wide]);
-        }
-    }
-    forms.retain(|form| form != key.as_bytes());
-    forms
-}

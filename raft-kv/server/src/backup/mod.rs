@@ -1,11 +1,8 @@
 //! Backups: what `etcdctl snapshot save` stores, and how to create a member from it.
 //!
-//! A backup has one of two formats:
-//!
-//! - From cluster version 3 on, it is a database of etcd, which etcd's own tools can restore. An
-//!   extra bucket holds the records.
-//! - Before that, it has the *stream format*, which the programs of those versions can restore
-//!   after a rollback: the state, padding, and 8 bytes with the length of the state.
+//! A backup is a database of etcd, which etcd's own tools can restore. An extra bucket holds the
+//! records. Older backups have the *stream format*, which is only read: the state, padding, and 8
+//! bytes with the length of the state.
 //!
 //! In both formats, the size is a multiple of 512 bytes. In the file that `etcdctl` saves, the
 //! backup is followed by its SHA-256, which takes 32 bytes. So the size of a complete file modulo
@@ -25,10 +22,9 @@ mod tests;
 use std::fs::File;
 use std::io::{self, BufRead, BufReader, BufWriter, Read, Seek, SeekFrom, Write};
 use std::path::{Path, PathBuf};
-use std::sync::atomic::Ordering;
 
 use raft_kv_store::History;
-use raft_kv_store::stream::{Head, write_edited};
+use raft_kv_store::stream::Head;
 use raft_node::store::StoreError;
 use raft_node::{Image, Machine};
 use sha2::{Digest, Sha256};
@@ -38,7 +34,7 @@ use self::bolt::Database;
 use self::cluster::Hashing;
 pub use self::cluster::{InitialCluster, create_member, create_member_of};
 use self::import::Import;
-use crate::formats::{AUTH_RECORD, CUT_OFF_MARK, ETCD_BACKUPS_SINCE_VERSION, SOURCE_HASH};
+use crate::formats::{AUTH_RECORD, CUT_OFF_MARK, SOURCE_HASH, member_directory};
 use crate::state::State;
 use crate::state::access::{self, hashes::Scheme};
 
@@ -112,32 +108,21 @@ pub(crate) struct Prepared {
     image: Image,
     /// The value of [`SOURCE_HASH`].
     source_note: Vec<u8>,
-    /// `None` for the stream format.
-    meta: Option<bolt::Meta>,
+    meta: bolt::Meta,
 }
 
 impl Prepared {
     /// Goes through the state, to learn its hash and what the backup must begin with. Writes as many
     /// bytes to `measure` as the backup has, and ends early if flushing it fails.
-    pub(crate) fn new(
-        source: Source,
-        cluster_version: u32,
-        measure: &mut dyn Write,
-    ) -> io::Result<Self> {
+    pub(crate) fn new(source: Source, measure: &mut dyn Write) -> io::Result<Self> {
         let [first, image] = source.images;
         let source_hash = source.history.hash_keys(&mut || measure.flush())?;
         let mut source_note = source_hash.to_le_bytes().to_vec();
         if source.is_cut_off {
             source_note.extend(CUT_OFF_MARK);
         }
-        let meta = if cluster_version < ETCD_BACKUPS_SINCE_VERSION {
-            stream(first, Some(&source_note), measure)?;
-            None
-        } else {
-            let meta = export::write_buckets(first, &source_note, measure)?;
-            meta.write(measure)?;
-            Some(meta)
-        };
+        let meta = export::write_buckets(first, &source_note, measure)?;
+        meta.write(measure)?;
         Ok(Prepared {
             image,
             source_note,
@@ -146,38 +131,16 @@ impl Prepared {
     }
 
     pub(crate) fn write(self, to: &mut dyn Write) -> io::Result<()> {
-        let Some(meta) = self.meta else {
-            return stream(self.image, Some(&self.source_note), to);
-        };
-        meta.write(to)?;
-        if export::write_buckets(self.image, &self.source_note, to)? != meta {
+        self.meta.write(to)?;
+        if export::write_buckets(self.image, &self.source_note, to)? != self.meta {
             return Err(io::Error::other("two images of the same state differ"));
         }
         Ok(())
     }
 }
 
-/// Writes a backup in the stream format. Unlike [`save_state`], it records no hash for
-/// [`check_against_source`].
-pub fn write(image: Image, to: &mut (impl Write + Seek)) -> io::Result<()> {
-    stream(image, None, to)
-}
-
-fn stream(image: Image, source_note: Option<&[u8]>, to: &mut dyn Write) -> io::Result<()> {
-    let mut to = Counted { to, length: 0 };
-    write_edited(image, hide_token_keys, &mut to)?;
-    let length = to.length;
-    if let Some(note) = source_note {
-        to.write_all(SOURCE_HASH.as_bytes())?;
-        to.write_all(note)?;
-    }
-    let zeros = (to.length + LENGTH).next_multiple_of(BLOCK) - LENGTH - to.length;
-    io::copy(&mut io::repeat(0).take(zeros), &mut to)?;
-    to.write_all(&length.to_le_bytes())
-}
-
-/// Removes what could sign tokens for the cluster. An older program goes on using the key that it
-/// restores, so that one is replaced by its hash, which nobody without the backup can guess.
+/// Removes what could sign tokens for the cluster. Below cluster version 5, a restored cluster signs
+/// with `key`, so that one is replaced by its hash, which nobody without the backup can guess.
 fn hide_token_keys(head: &mut Head) -> io::Result<()> {
     if let Some(record) = head.extras.get_mut(AUTH_RECORD) {
         let mut access = access::decode(Some(record)).map_err(unreadable)?;
@@ -187,35 +150,9 @@ fn hide_token_keys(head: &mut Head) -> io::Result<()> {
     Ok(())
 }
 
-/// Counts the bytes that are written.
-struct Counted<'w> {
-    to: &'w mut dyn Write,
-    length: u64,
-}
-
-impl Write for Counted<'_> {
-    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        let written = self.to.write(bytes)?;
-        self.length += written as u64;
-        Ok(written)
-    }
-
-    fn flush(&mut self) -> io::Result<()> {
-        self.to.flush()
-    }
-}
-
-/// Writes a backup in the stream format, and its SHA-256, to an empty file.
-pub fn save(image: Image, file: &mut File) -> io::Result<()> {
-    write(image, file)?;
-    append_hash(file)
-}
-
-/// Writes a backup and its SHA-256 to an empty file, as `etcdctl snapshot save` does. The format
-/// depends on the cluster version of `state`.
+/// Writes a backup and its SHA-256 to an empty file, as `etcdctl snapshot save` does.
 pub fn save_state(state: &State, file: &mut File) -> io::Result<()> {
-    let version = state.version().load(Ordering::Relaxed);
-    let backup = Prepared::new(Source::of(state)?, version, &mut io::sink())?;
+    let backup = Prepared::new(Source::of(state)?, &mut io::sink())?;
     let mut buffered = BufWriter::with_capacity(1 << 16, &mut *file);
     backup.write(&mut buffered)?;
     buffered.into_inner().map_err(io::Error::from)?;
@@ -241,7 +178,7 @@ pub fn restore(file: &Path, directory: &Path) -> Result<(), RestoreError> {
         check_against_source(file, hash).map(|()| state)
     });
     let state = state.map_err(|error| RestoreError::File(file.into(), error))?;
-    create_member(state, directory)
+    create_member(state, &member_directory(directory))
 }
 
 /// Checks a file written by `etcdctl snapshot save`, and returns a reader for the state in it.

@@ -61,9 +61,9 @@ fn snapshot(state: &State) -> Vec<u8> {
     bytes
 }
 
-fn backup(state: &State, cluster_version: u32) -> Vec<u8> {
+fn backup(state: &State) -> Vec<u8> {
     let (mut measured, mut file) = (Vec::new(), Vec::new());
-    let backup = Prepared::new(Source::of(state).unwrap(), cluster_version, &mut measured);
+    let backup = Prepared::new(Source::of(state).unwrap(), &mut measured);
     backup.unwrap().write(&mut file).unwrap();
     assert_eq!(measured.len(), file.len());
     file
@@ -100,37 +100,34 @@ fn a_backup_in_etcds_format_gives_back_every_byte_but_the_token_keys() {
             let snapshot = snapshot(&state);
             state = State::restore(&mut bump_revision(&snapshot[..], 1000).unwrap()).unwrap();
         }
-        let (imported, origin) = import(&backup(&state, 3)).unwrap();
+        let (imported, origin) = import(&backup(&state)).unwrap();
         let restored = State::restore(&mut &imported[..]).unwrap();
         let access = restored.access().get();
         assert!(access.private_key.is_none() && ![[0; 32], [7; 32]].contains(&access.key));
-        let (stream, expected) = (backup(&state, 2), Vec::new());
+        let expected = Vec::new();
         let changes = vec![(AUTH_RECORD.into(), access::encode(&access).ok())];
         state.apply(Command::Extra(RecordUpdate { expected, changes }));
         state.end_batch().unwrap();
         assert!(snapshot(&restored) == snapshot(&state), "seed {seed}");
         assert_eq!(origin, Origin::RaftKv);
         assert_eq!(users_locked_out_of_etcd(&restored), ["root"]);
-        assert!(stream.starts_with(&snapshot(&state)));
     }
 }
 
 #[test]
 fn a_backup_that_differs_from_its_store_is_refused_despite_its_checksum() -> io::Result<()> {
     let (state, earlier) = (random_state(1, 30, 8), random_state(1, 20, 8));
-    for version in [2, 3] {
-        let restore_copy_of = |copied| {
-            let (mut source, directory) = (Source::of(copied)?, tempfile::tempdir()?);
-            source.history = state.history();
-            let mut file = tempfile::NamedTempFile::new()?;
-            Prepared::new(source, version, &mut io::sink())?.write(&mut file)?;
-            append_hash(file.as_file_mut())?;
-            restore(file.path(), directory.path()).map_err(io::Error::other)
-        };
-        restore_copy_of(&state)?;
-        let why = restore_copy_of(&earlier).unwrap_err().to_string();
-        assert!(why.contains("the store that it came from"), "{why}");
-    }
+    let restore_copy_of = |copied| {
+        let (mut source, directory) = (Source::of(copied)?, tempfile::tempdir()?);
+        source.history = state.history();
+        let mut file = tempfile::NamedTempFile::new()?;
+        Prepared::new(source, &mut io::sink())?.write(&mut file)?;
+        append_hash(file.as_file_mut())?;
+        restore(file.path(), directory.path()).map_err(io::Error::other)
+    };
+    restore_copy_of(&state)?;
+    let why = restore_copy_of(&earlier).unwrap_err().to_string();
+    assert!(why.contains("the store that it came from"), "{why}");
     Ok(())
 }
 
@@ -223,7 +220,7 @@ fn a_database_of_another_program_or_of_a_newer_etcd_is_refused() {
 
 #[test]
 fn no_damage_makes_a_restore_panic() {
-    let good = backup(&random_state(1, 30, 8), 3);
+    let good = backup(&random_state(1, 30, 8));
     let used: Vec<usize> = (0..good.len()).filter(|at| good[*at] != 0).collect();
     let mut refused = 0;
     for seed in 0..2000 {

@@ -13,7 +13,6 @@ use tonic::{Request, Response, Status};
 use super::transfer;
 use crate::backup;
 use crate::errors;
-use crate::formats::ETCD_BACKUPS_SINCE_VERSION;
 use crate::limits::MAX_SCANS;
 use crate::member::origin::Origin;
 use crate::member::watchdog::{self, alarm, pages, space};
@@ -236,7 +235,7 @@ impl Maintenance for MaintenanceService {
         }))
     }
 
-    /// Sends a [`backup`] in the format of the cluster's version.
+    /// Sends a [`backup`].
     async fn snapshot(
         &self,
         request: Request<pb::SnapshotRequest>,
@@ -283,8 +282,7 @@ impl Maintenance for MaintenanceService {
             local.fetch_add(1, Ordering::Relaxed);
             tracing::warn!("this member can reach no leader, so its backup may be behind");
         }
-        let version = member.cluster_version();
-        if version >= ETCD_BACKUPS_SINCE_VERSION && !locked_out.is_empty() {
+        if !locked_out.is_empty() {
             tracing::info!(
                 users = ?locked_out,
                 "if this backup is restored to etcd, some users will need a new password"
@@ -292,7 +290,7 @@ impl Maintenance for MaintenanceService {
         }
         let write = move |client: &mut transfer::Outlet| {
             let _slot = slot;
-            let backup = client.measure(|to| backup::Prepared::new(source, version, to))?;
+            let backup = client.measure(|to| backup::Prepared::new(source, to))?;
             backup.write(client)
         };
         let header = member.header(revision);

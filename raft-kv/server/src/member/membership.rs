@@ -6,11 +6,8 @@
 //! itself, and can also join without having been added, unless an operator has removed its address
 //! or `check_joiner` refuses it.
 //!
-//! Older programs cannot read reservations. While a cluster may contain them, `MemberAdd` only puts
-//! a placeholder into the member list, called an *announced member*. The node that joins gets
-//! another id, and replaces the placeholder.
-
-use std::hash::{BuildHasher, RandomState};
+//! Older data can have a placeholder in the member list instead of a reservation, called an
+//! *announced member*. The node that joins gets another id, and replaces the placeholder.
 
 use prost::Message;
 use raft_node::{Error, Promotion, Reason, address};
@@ -20,16 +17,12 @@ pub(crate) use super::peer_urls::updated_address;
 pub use super::peer_urls::updated_addresses;
 use super::peer_urls::{self, address_of};
 use crate::errors;
-use crate::formats::{MEMBERS_RECORD, REMOVED_RECORD, RESERVATIONS_SINCE_VERSION};
+use crate::formats::{MEMBERS_RECORD, REMOVED_RECORD};
 use crate::limits::{MAX_ANNOUNCED, MAX_LEARNER_LAG, MAX_PEER_ADDRESS, MAX_REMOVED};
 use crate::member::Member;
 use crate::proto::etcdserverpb as pb;
 use crate::state::Records;
 use crate::state::access::Access;
-
-/// The ids of announced members begin here, far above the ids of Raft nodes. So a request to remove
-/// an announced member never removes a node.
-const FIRST_ANNOUNCED: u64 = 1 << 63;
 
 /// Returns what the members have published. The entries with peer URLs are announced members.
 fn published(records: &Records) -> Vec<pb::Member> {
@@ -269,15 +262,6 @@ pub async fn announce(
     // As in `remove`, this checks again whether the client needs a token.
     member.catch_up().await?;
     check_unused(member, &urls, None).await?;
-    if member.cluster_version() < RESERVATIONS_SINCE_VERSION {
-        if is_learner {
-            return Err(Status::failed_precondition(format!(
-                "etcdserver: a learner needs cluster version {RESERVATIONS_SINCE_VERSION}: upgrade \
-                 all members first"
-            )));
-        }
-        return add_placeholder(member, urls).await;
-    }
     let node = member.node();
     check_unstarted(node.roster().values().filter(|it| !it.has_joined).count())?;
     let promotion = if is_learner {
@@ -302,25 +286,6 @@ pub async fn announce(
         is_learner,
         ..pb::Member::default()
     })
-}
-
-async fn add_placeholder(member: &Member, urls: Vec<String>) -> Result<pb::Member, Status> {
-    // A placeholder reserves no id, so it does not override an earlier removal.
-    let is_added = |it: &pb::Member| it.peer_ur_ls == [first_address(&urls)];
-    update_removed(member, |removed| removed.retain(|it| !is_added(it))).await?;
-    let mut added = pb::Member::default();
-    publish(member, |published| {
-        check_unstarted(published.iter().filter(|other| is_announced(other)).count())?;
-        added = pb::Member {
-            id: RandomState::new().hash_one(&urls) | FIRST_ANNOUNCED,
-            peer_ur_ls: urls.clone(),
-            ..pb::Member::default()
-        };
-        published.push(added.clone());
-        Ok(())
-    })
-    .await?;
-    Ok(added)
 }
 
 /// Removes a member, whether or not it has started.
@@ -440,4 +405,34 @@ pub async fn update(member: &Member, id: u64, urls: &[String]) -> Result<(), Sta
         Ok(())
     })
     .await
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn a_placeholder_in_older_data_is_listed_moved_admitted_and_removed() -> Result<(), Status>
+    {
+        let (member, _directory) = crate::testing::member().await;
+        let placeholder = pb::Member {
+            id: u64::MAX,
+            peer_ur_ls: vec!["http://a:1".to_owned()],
+            ..pb::Member::default()
+        };
+        let add = |all: &mut Vec<_>| {
+            all.push(placeholder.clone());
+            Ok(())
+        };
+        publish(&member, add).await?;
+        assert_eq!(find(&member, u64::MAX).await?, placeholder);
+        update(&member, u64::MAX, &["http://b:1".to_owned()]).await?;
+        let mut access = Access::default();
+        access.enabled = true;
+        let admits = |address| check_joiner(&access, &member.records(), address).is_ok();
+        assert!(admits("b:1") && !admits("a:1"));
+        remove(&member, u64::MAX).await?;
+        assert!(!admits("b:1"));
+        Ok(())
+    }
 }

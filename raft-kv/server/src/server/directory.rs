@@ -1,7 +1,7 @@
 //! What a data directory contains.
 //!
 //! As in etcd, a member's files are in the subdirectory `member`, and its store is `member/snap/db`.
-//! In the *flat* layout, which older programs need, they are in the data directory itself.
+//! In the *flat* layout of older data, they are in the data directory itself.
 
 use std::collections::BTreeMap;
 use std::fs::ReadDir;
@@ -157,8 +157,7 @@ pub(super) fn choose(data: &Path, options: &ServeOptions) -> Result<PathBuf, Dir
     if own.join(IDENTITY).exists() {
         return Ok(own);
     }
-    let is_nested = options.uses_member_directory;
-    let own = if is_nested { data.join("member") } else { own };
+    let own = data.join("member");
     check_new(&own, layout::is_data, options)?;
     // Beside `member`, a name such as `peers.txt` is the operator's.
     check_new(data, layout::is_snapshot, options)?;

@@ -52,20 +52,6 @@ struct Peers {
     peer_urls: Vec<String>,
 }
 
-#[derive(Deserialize)]
-struct List {
-    members: Vec<Listed>,
-}
-
-#[derive(Deserialize)]
-struct Listed {
-    /// Empty until the member has started and published its name.
-    #[serde(default)]
-    name: String,
-    #[serde(rename = "peerURLs", default)]
-    peer_urls: Vec<String>,
-}
-
 /// Sets [`Settings::join`] for the option `--join`, whose value `client` is the client address of a
 /// member.
 ///
@@ -168,21 +154,11 @@ async fn list(
     // Unlike the member list, this page needs no token.
     let request = Request::get("/peers").header(HOST, host);
     let response = sender.send_request(request.body(Body::empty())?).await?;
-    let status = response.status();
-    let body = to_bytes(Body::new(response.into_body()), MAX_ANSWER).await?;
-    if status != StatusCode::NOT_FOUND {
-        let page: Peers = serde_json::from_slice(&body)?;
-        let peers = page.peer_urls.iter().map(|url| host_and_port(url));
-        return Ok(peers.collect::<Result<_, _>>()?);
+    if response.status() == StatusCode::NOT_FOUND {
+        return Err("it has no page /peers".into());
     }
-    // Programs of cluster version 1 do not have that page.
-    sender.ready().await?;
-    let request = Request::post("/v3/cluster/member/list").header(HOST, host);
-    let response = sender.send_request(request.body(Body::from("{}"))?).await?;
     let body = to_bytes(Body::new(response.into_body()), MAX_ANSWER).await?;
-    let list: List = serde_json::from_slice(&body)?;
-    let started = list.members.iter().filter(|member| !member.name.is_empty());
-    let peers = started.flat_map(|member| &member.peer_urls);
-    let peers = peers.map(|url| host_and_port(url));
+    let page: Peers = serde_json::from_slice(&body)?;
+    let peers = page.peer_urls.iter().map(|url| host_and_port(url));
     Ok(peers.collect::<Result<_, _>>()?)
 }

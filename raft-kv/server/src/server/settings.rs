@@ -116,9 +116,6 @@ pub struct ServeOptions {
     pub api: ApiConfig,
     /// Whether a new member may start beside other files, such as an installer's, as etcd does.
     pub allows_other_files: bool,
-    /// Whether a new member keeps its files in the subdirectory `member`, as etcd does. Programs of
-    /// cluster version 4 and lower refuse such a directory.
-    pub uses_member_directory: bool,
     /// Replaces simple tokens, for example with JSON Web Tokens.
     pub token_signer: Option<Arc<dyn TokenSigner>>,
     /// Whether the API is served only as gRPC, and not as JSON.
@@ -143,9 +140,6 @@ pub struct ServeOptions {
     /// The size of all caches together, in bytes. The default is
     /// [`DEFAULT_CACHE_BYTES`](crate::limits::DEFAULT_CACHE_BYTES).
     pub cache_bytes: Option<usize>,
-    /// Whether a restored backup gets the newest file format at once, in which large values take
-    /// less space. Older programs then cannot open the directory.
-    pub restores_to_newest_format: bool,
 }
 
 impl ServeOptions {

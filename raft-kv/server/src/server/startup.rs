@@ -110,8 +110,7 @@ impl Startup {
         let (mut settings, options) = (self.settings, self.options);
         let is_nested = own != std::mem::replace(&mut settings.directory, own.clone());
         let cache_bytes = options.cache_bytes.unwrap_or(DEFAULT_CACHE_BYTES);
-        let is_newest = options.restores_to_newest_format;
-        let configure = |node| configure(with_caches(node, cache_bytes, is_nested, is_newest));
+        let configure = |node| configure(with_caches(node, cache_bytes, is_nested));
         let checks_peers = options.has_peer_tls && !options.admits_any_peer;
         let member = start_member(&settings, options.api, checks_peers, configure).await?;
         if options.has_peer_tls {
@@ -156,12 +155,7 @@ impl Startup {
 }
 
 /// Divides `bytes` of memory between the log and the store, and says how to open the latter.
-fn with_caches(
-    node: Builder<State>,
-    bytes: usize,
-    is_nested: bool,
-    restores_to_newest_format: bool,
-) -> Builder<State> {
+fn with_caches(node: Builder<State>, bytes: usize, is_nested: bool) -> Builder<State> {
     // Only followers that lag behind need more than the last few entries.
     let for_log = (bytes / 8).min(16 << 20);
     let log = WalSettings {
@@ -173,9 +167,7 @@ fn with_caches(
             RealDirectory::open(&directory.join("snap"))?;
         }
         let (mut state, saved) = State::open_with_cache(directory, bytes - for_log)?;
-        if restores_to_newest_format {
-            state.restore_to_newest_format();
-        }
+        state.restore_to_newest_format();
         Ok((state, saved))
     })
 }

@@ -53,7 +53,7 @@ async fn a_member_that_has_not_published_its_name_yet_is_asked_again() {
 fn saved_revision(directory: &Path) -> Option<i64> {
     let copy = tempfile::tempdir().expect("a temporary directory");
     let file = copy.path().join("store.redb");
-    std::fs::copy(directory.join("store.redb"), &file).expect("the member has this file");
+    std::fs::copy(directory.join("member/snap/db"), &file).expect("the member has this file");
     // The member may be writing the file, so the copy may be damaged.
     Store::open_file(&file).ok().map(|store| store.revision())
 }

@@ -120,7 +120,7 @@ impl BackupFile {
         };
         let mut lines = vec![format!("The backup is {verdict}: {}.", report.summary)];
         lines.extend(self.warnings(&report));
-        if report.origin == Origin::Stream {
+        if report.origin == Origin::Stream || backup::is_store(&self.file) {
             lines.push("It has a format that etcd cannot restore.".to_owned());
         } else {
             lines.extend(locked_out(&report.locked_out_of_etcd, "etcd"));

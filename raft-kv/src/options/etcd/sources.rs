@@ -410,10 +410,10 @@ mod tests {
             ("ETCD_DATA_DIR", "b"),
             ("ETCD_KEY_FILE", ""),
             ("RAFT_KV_ALLOW_PLAINTEXT", "1"),
-            ("RAFT_KV_MAX_CLUSTER_VERSION", "1"),
+            ("RAFT_KV_MAX_CLUSTER_VERSION", "5"),
         ];
-        let (words, log) = run("--name c --max-cluster-version 2", &variables).expect("valid");
-        let expected = "--allow-plaintext=1 --data-dir=b --name=c --max-cluster-version=2";
+        let (words, log) = run("--name c --max-cluster-version 6", &variables).expect("valid");
+        let expected = "--allow-plaintext=1 --data-dir=b --name=c --max-cluster-version=6";
         assert_eq!(words, expected);
         assert_eq!(
             log,

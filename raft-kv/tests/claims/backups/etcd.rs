@@ -10,7 +10,6 @@ use raft_kv_server::proto::etcdserverpb::request_op::Request;
 use raft_kv_server::proto::etcdserverpb::{RequestOp, TxnRequest};
 use serde_json::Value;
 
-use super::writes_etcds_format;
 use crate::space::status;
 use crate::support::{Member, Sandbox, output, put, start_all, until};
 
@@ -46,14 +45,10 @@ impl Etcd {
     }
 
     /// Runs `etcdutl`. Before etcd 3.5, `etcdctl` had its commands.
-    fn try_utl(&self, arguments: &str) -> Result<String, String> {
+    fn utl(&self, arguments: &str) -> String {
         let has_utl = self.programs.join("etcdutl").exists();
         let program = if has_utl { "etcdutl" } else { "etcdctl" };
-        self.run(program, arguments)
-    }
-
-    fn utl(&self, arguments: &str) -> String {
-        self.try_utl(arguments).unwrap()
+        self.run(program, arguments).unwrap()
     }
 
     fn try_ctl(&self, member: &Member, arguments: &str) -> Result<String, String> {
@@ -189,7 +184,6 @@ impl Etcd {
         self.sandbox.run(&restore).unwrap();
         let mut member = self.sandbox.plain(name, "");
         member.start().await;
-        writes_etcds_format(&member).await;
         member
     }
 
@@ -293,26 +287,17 @@ async fn make_mirror_moves_keys_to_etcd_and_back_but_no_leases() {
 }
 
 #[tokio::test]
-async fn verify_says_that_etcd_cannot_restore_a_backup_of_cluster_version_2() {
-    let Some(etcd) = needs::program("etcd").and_then(|it| Etcd::at(&it)) else {
-        return;
-    };
-    let mut member = etcd.sandbox.plain("a", "--max-cluster-version 2");
-    member.start().await;
-    member.put("key", &"v".repeat(100_000)).await;
-    etcd.ctl(&member, "snapshot save old.db");
-    let report = etcd.sandbox.run("verify old.db").unwrap();
-    assert!(report.contains("etcd cannot restore"), "{report}");
-    let why = etcd
-        .try_utl("snapshot restore old.db --data-dir old.etcd")
-        .unwrap_err();
-    // etcd 3.4 and 3.5 word this differently.
-    let causes = ["invalid database", "failed to open database"];
-    assert!(causes.iter().any(|it| why.contains(it)), "{why}");
+async fn etcd_restores_a_backup_of_cluster_version_1() {
+    let Some(etcd) = Etcd::recent() else { return };
+    let members = crate::versions::cluster_at(&etcd.sandbox, 1).await;
+    members[0].put("key", "value").await;
+    etcd.ctl(&members[0], "snapshot save old.db");
+    let theirs = etcd.start("theirs", Some("old.db")).await;
+    assert_eq!(etcd.ctl(&theirs, "get key"), "key\nvalue\n");
 }
 
 #[tokio::test]
-async fn large_values_take_no_more_space_than_in_etcd_unless_a_rollback_must_work() {
+async fn large_values_take_no_more_space_than_in_etcd() {
     let Some(etcd) = Etcd::recent() else {
         return;
     };
@@ -323,13 +308,10 @@ async fn large_values_take_no_more_space_than_in_etcd_unless_a_rollback_must_wor
     etcd.ctl(&first, "defrag");
     etcd.ctl(&first, "snapshot save first.db");
     let theirs = status(&first).await.db_size;
-    for (name, options, fits) in [("new", "", true), ("old", "--max-cluster-version 3", false)] {
-        let restore = format!("restore first.db --data-dir {name}.etcd");
-        etcd.sandbox.run(&restore).unwrap();
-        let member = etcd.sandbox.member(name, options).await;
-        let ours = status(&member).await.db_size;
-        assert_eq!(ours <= theirs * 11 / 10, fits, "{ours} and {theirs} bytes");
-    }
+    let restore = "restore first.db --data-dir new.etcd";
+    etcd.sandbox.run(restore).unwrap();
+    let ours = status(&etcd.sandbox.member("new", "").await).await.db_size;
+    assert!(ours <= theirs * 11 / 10, "{ours} and {theirs} bytes");
 }
 
 #[tokio::test]
@@ -339,7 +321,6 @@ async fn a_restored_lease_starts_with_its_full_time_to_live() {
     };
     let mut first = etcd.sandbox.plain("first", "");
     first.start().await;
-    writes_etcds_format(&first).await;
     let lease = etcd.ctl(&first, "lease grant 600");
     let id = lease.split_whitespace().nth(1).unwrap();
     let used = |member: &Member| {
@@ -391,7 +372,6 @@ async fn a_restored_subdirectory_replaces_the_member_once() {
     let mut member = etcd.sandbox.plain("a", "");
     member.start().await;
     member.put("saved", "1").await;
-    writes_etcds_format(&member).await;
     etcd.ctl(&member, "snapshot save a.db");
     member.put("lost", "2").await;
     member.stop().await;
@@ -432,11 +412,11 @@ async fn a_conversion_keeps_what_the_operator_has_added_to_the_restored_files() 
 #[tokio::test]
 async fn a_restore_that_cannot_be_used_is_refused_with_its_cause() {
     let Some(etcd) = Etcd::recent() else { return };
-    let mut member = etcd.sandbox.plain("a", "--max-cluster-version 4");
+    let mut member = etcd.sandbox.plain("a", "");
     member.start().await;
-    writes_etcds_format(&member).await;
     etcd.ctl(&member, "snapshot save seed.db");
     member.kill();
+    crate::directory::flatten(&etcd.sandbox);
     etcd.utl("snapshot restore seed.db --data-dir seed");
     let [from, to] = ["seed/member", "a.etcd/member"].map(|name| etcd.sandbox.path(name));
     fs::rename(from, to).unwrap();

@@ -43,17 +43,30 @@ async fn joins(member: &mut Member) {
 
 #[tokio::test]
 async fn a_new_address_joins_only_after_member_add() {
-    // The oldest cluster version reserves no ids.
-    for options in ["", "--max-cluster-version 1"] {
-        let sandbox = Sandbox::new();
-        let mut first = sandbox.plain("a", options);
-        first.start().await;
-        lock(&first).await;
-        let mut second = sandbox.plain("b", &format!("--join {}", first.client));
-        is_refused(&mut second).await;
-        add(&first, &second, false).await;
-        joins(&mut second).await;
-    }
+    let sandbox = Sandbox::new();
+    let mut first = sandbox.plain("a", "");
+    first.start().await;
+    lock(&first).await;
+    let mut second = sandbox.plain("b", &format!("--join {}", first.client));
+    is_refused(&mut second).await;
+    add(&first, &second, false).await;
+    joins(&mut second).await;
+}
+
+#[tokio::test]
+async fn a_learner_that_is_added_at_cluster_version_1_joins_with_its_id() {
+    let sandbox = Sandbox::new();
+    let [first, _second, _third] = crate::versions::cluster_at(&sandbox, 1).await;
+    lock(&first).await;
+    let mut new = sandbox.plain("x", &format!("--join {}", first.client));
+    is_refused(&mut new).await;
+    let id = add(&first, &new, true).await;
+    joins(&mut new).await;
+    assert!(
+        new.logged("serving clients")
+            .await
+            .contains(&format!("member={id}"))
+    );
 }
 
 #[tokio::test]

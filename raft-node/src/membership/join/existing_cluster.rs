@@ -13,7 +13,7 @@ use crate::start_error::{StartError, StartErrorKind};
 use crate::store::StableStore;
 use crate::transport::{
     Hello, JoinAnswer, JoinRequest, NoConnection, Peer, Question, Reply, Survey, Transport, ask,
-    ask_if_supported, survey,
+    ask_probed, survey,
 };
 
 const LATECOMER: &str = "this node needs a majority to join, because it may have lost its \
@@ -55,7 +55,7 @@ impl<T: Transport> Joiner<T> {
                 let why = "cannot join yet: one of the members has not said which nodes it expects. \
                     It may be starting. If it was admitted but has no entries (`Status::last` is \
                     0), stop it, and start it again when this node has started or a missing member \
-                    is back. If it runs an older version, tell this node to join it";
+                    is back";
                 progress.warn(first, why.to_owned());
             }
             return Ok(None);
@@ -145,10 +145,9 @@ impl<T: Transport> Joiner<T> {
                 findings.is_incomplete = true;
                 continue;
             }
-            let asking =
-                |question| ask_if_supported(&self.transport, (address, peer), hello, question);
+            let asking = |question| ask_probed(&self.transport, (address, peer), hello, question);
             match asking(&READ_CHARTER).await {
-                Ok(Some(Reply::Charter(Some(it)))) if it.cluster == wanted && is_valid(&it) => {
+                Ok(Reply::Charter(Some(it))) if it.cluster == wanted && is_valid(&it) => {
                     findings.charter = Some(it);
                 }
                 Ok(_) => {}
@@ -160,11 +159,7 @@ impl<T: Transport> Joiner<T> {
             let view = asking(&Question::Admission).await;
             let known = ask(&self.transport, address, hello, &Question::Addresses).await;
             match (view, &known) {
-                (Ok(Some(Reply::View(Some(view)))), Ok(_)) => findings.views.push(view),
-                // The oldest release does not list its peers, so only `join` leads into its clusters.
-                (Ok(None), known) if known.is_ok() || !self.join.is_empty() => {
-                    findings.has_older_member = true;
-                }
+                (Ok(Reply::View(Some(view))), Ok(_)) => findings.views.push(view),
                 _ => findings.is_incomplete = true,
             }
             let peers = findings.peers.entry(address.clone()).or_default();

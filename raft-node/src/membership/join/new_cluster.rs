@@ -12,9 +12,7 @@ use crate::replica::Member;
 use crate::start_error::StartError;
 use crate::store::StableStore;
 use crate::store::charter::{Ballots, Charter};
-use crate::transport::{
-    Hello, Peer, Proposal, Question, Reply, Survey, Transport, ask_if_supported,
-};
+use crate::transport::{Hello, Peer, Proposal, Question, Reply, Survey, Transport, ask_probed};
 
 /// The peers with which a new node could found a cluster.
 #[derive(Default)]
@@ -25,8 +23,6 @@ struct Attendance {
     acceptors: Vec<String>,
     /// The ballots of the acceptors that list this node.
     ballots: Vec<Ballots>,
-    /// The number of nodes of version 1 that wait for this node.
-    followers: usize,
     /// The peers that are not running, or are meant for another cluster.
     silent: Vec<String>,
     /// The token of one of the voters.
@@ -53,14 +49,13 @@ impl<T: Transport> Joiner<T> {
             report_waiting(found, progress);
             return Ok(None);
         }
-        let needed = (found.size / 2).saturating_sub(present.followers);
+        let needed = found.size / 2;
         if !self.is_time_to_found(&present, needed, progress) {
             return Ok(None);
         }
         let takes_seat = self.takes_seat;
-        let has_seats = takes_seat
-            && found.size > 1
-            && present.acceptors.len() == present.voters.len() + present.followers;
+        let has_seats =
+            takes_seat && found.size > 1 && present.acceptors.len() == present.voters.len();
         let drafted = draft(member, found, &present.acceptors).filter(|_| has_seats);
         let Some(charter) = accepted.cloned().or(drafted) else {
             let collecting = consent.collect(&self.transport, &hello, present.voters, needed);
@@ -104,44 +99,32 @@ impl<T: Transport> Joiner<T> {
         hello: &Hello,
         progress: &mut Progress,
     ) -> Option<Attendance> {
-        // A node of version 1 founds a cluster without asking for consent, if it is the one that the
-        // others join. So it counts as agreeing only if this node is the one that they join.
-        let is_designated = self.join.is_empty() || self.join.contains(&hello.member.address);
         let mut present = Attendance::default();
         for (address, peer) in &found.peers {
-            let asking =
-                |question| ask_if_supported(&self.transport, (address, peer), hello, question);
+            let asking = |question| ask_probed(&self.transport, (address, peer), hello, question);
             match peer {
-                Peer::New {
-                    is_founding: Some(_),
-                    ..
-                } => match asking(&Question::Admission).await.ok()? {
-                    Some(Reply::Preferences(its)) if !tokens_match(its.token, self.token) => {
+                Peer::New { .. } => match asking(&Question::Admission).await.ok()? {
+                    Reply::Preferences(its) if !tokens_match(its.token, self.token) => {
                         progress.warn(address, format!("{address} has another cluster token"));
                         present.silent.push(address.clone());
                     }
-                    Some(Reply::Preferences(its)) => {
+                    Reply::Preferences(its) => {
                         present.token = present.token.or(its.token);
                         present.voters.push(address.clone());
                         if its.takes_seat
-                            && let Some(Reply::Ballots(its)) = asking(&READ_CHARTER).await.ok()?
+                            && let Reply::Ballots(its) = asking(&READ_CHARTER).await.ok()?
                         {
                             present.acceptors.push(address.clone());
                             present.ballots.extend(its);
                         }
                     }
-                    _ => present.voters.push(address.clone()),
+                    _ => return None,
                 },
-                Peer::New { .. } if is_designated => present.followers += 1,
-                Peer::New { .. } if self.join.contains(address) => {
-                    progress.cannot_join(address, "the node belongs to no cluster yet");
-                    return None;
-                }
                 Peer::Unknown(why) => {
                     tracing::debug!("{address}: {why}");
                     present.silent.push(address.clone());
                 }
-                _ => present.silent.push(address.clone()),
+                Peer::Member { .. } => present.silent.push(address.clone()),
             }
         }
         Some(present)
@@ -200,8 +183,8 @@ impl<T: Transport> Joiner<T> {
         let (mut answers, question) = (vec![own], Question::Charter(proposal));
         for address in &present.acceptors {
             let peer = (address.as_str(), &found.peers[address]);
-            match ask_if_supported(&self.transport, peer, hello, &question).await {
-                Ok(Some(Reply::Ballots(its))) => answers.extend(its),
+            match ask_probed(&self.transport, peer, hello, &question).await {
+                Ok(Reply::Ballots(its)) => answers.extend(its),
                 _ => return Ok(Vec::new()),
             }
         }

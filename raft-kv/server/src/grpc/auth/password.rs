@@ -12,7 +12,6 @@ use tokio::sync::Semaphore;
 use tonic::Status;
 
 use crate::errors;
-use crate::formats::BCRYPT_SINCE_VERSION;
 use crate::limits::MAX_WAITING_LOGINS;
 use crate::state::access::hashes::Scheme;
 
@@ -30,26 +29,13 @@ const PLACE: usize = 16 << 10;
 const BCRYPT_LENGTH: usize = 72;
 
 /// Hashes a new password with a random salt. The hash is one that etcd can verify, unless the
-/// cluster's version or the length of the password rules that out.
-pub(super) async fn hash(
-    password: String,
-    cluster_version: u32,
-    cost: u32,
-) -> Result<String, Status> {
-    run(password.len(), move || {
-        new_hash(&password, cluster_version, cost)
-    })
-    .await?
+/// password is too long for bcrypt.
+pub(super) async fn hash(password: String, cost: u32) -> Result<String, Status> {
+    run(password.len(), move || new_hash(&password, cost)).await?
 }
 
 /// Checks the field `hashedPassword` of a request, and returns the hash in it.
-pub(super) fn decode_hash(encoded: &str, cluster_version: u32) -> Result<String, Status> {
-    if cluster_version < BCRYPT_SINCE_VERSION {
-        return Err(Status::invalid_argument(format!(
-            "etcdserver: hashedPassword needs cluster version {BCRYPT_SINCE_VERSION}; send the \
-             password instead"
-        )));
-    }
+pub(super) fn decode_hash(encoded: &str) -> Result<String, Status> {
     let hash = STANDARD.decode(encoded.replace(['\r', '\n'], "")).ok();
     let hash = hash.and_then(|hash| String::from_utf8(hash).ok());
     hash.filter(|hash| Scheme::of(hash) == Scheme::Bcrypt)
@@ -65,7 +51,6 @@ pub(super) fn decode_hash(encoded: &str, cluster_version: u32) -> Result<String,
 pub(super) async fn is_correct(
     password: String,
     hash: Option<String>,
-    cluster_version: u32,
     cost: u32,
 ) -> Result<bool, Status> {
     run(password.len(), move || {
@@ -78,7 +63,7 @@ pub(super) async fn is_correct(
                     .is_ok()
             }),
             Scheme::Locked | Scheme::Unsupported => {
-                _ = std::hint::black_box(new_hash("", cluster_version, cost));
+                _ = std::hint::black_box(new_hash("", cost));
                 false
             }
         }
@@ -86,8 +71,8 @@ pub(super) async fn is_correct(
     .await
 }
 
-fn new_hash(password: &str, cluster_version: u32, cost: u32) -> Result<String, Status> {
-    if cluster_version < BCRYPT_SINCE_VERSION || password.len() > BCRYPT_LENGTH {
+fn new_hash(password: &str, cost: u32) -> Result<String, Status> {
+    if password.len() > BCRYPT_LENGTH {
         let hash = Argon2::default().hash_password(password.as_bytes());
         return hash.map(|hash| hash.to_string()).map_err(failed);
     }
@@ -122,17 +107,13 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn a_new_hash_is_one_that_all_members_can_verify_and_covers_the_whole_password() {
-        for (length, version, scheme) in [
-            (8, 2, Scheme::Argon2),
-            (72, 3, Scheme::Bcrypt),
-            (73, 3, Scheme::Argon2),
-        ] {
+    async fn a_new_hash_covers_the_whole_password() {
+        for (length, scheme) in [(72, Scheme::Bcrypt), (73, Scheme::Argon2)] {
             let password = |last| format!("{}{last}", "x".repeat(length - 1));
-            let hash = hash(password('a'), version, 4).await.unwrap();
+            let hash = hash(password('a'), 4).await.unwrap();
             assert_eq!(Scheme::of(&hash), scheme);
             for last in ['a', 'b'] {
-                let verdict = is_correct(password(last), Some(hash.clone()), 1, 4).await;
+                let verdict = is_correct(password(last), Some(hash.clone()), 4).await;
                 assert_eq!(verdict.unwrap(), last == 'a', "{hash}");
             }
         }
@@ -140,15 +121,15 @@ mod tests {
 
     #[test]
     fn only_an_affordable_bcrypt_hash_is_accepted_from_a_client() {
-        let hash = new_hash("secret", 3, 5).unwrap();
-        assert_eq!(decode_hash(&STANDARD.encode(&hash), 3).unwrap(), hash);
+        let hash = new_hash("secret", 5).unwrap();
+        assert_eq!(decode_hash(&STANDARD.encode(&hash)).unwrap(), hash);
         let wrapped = STANDARD.encode(&hash) + "\r\n";
-        assert_eq!(decode_hash(&wrapped, 3).unwrap(), hash);
-        assert!(decode_hash(&STANDARD.encode(&hash), 2).is_err());
+        assert_eq!(decode_hash(&wrapped).unwrap(), hash);
         let costly = hash.replace("$05$", "$31$");
-        for wrong in [&costly, &hash[..59], &new_hash("", 2, 4).unwrap(), "é", "!"] {
-            assert!(decode_hash(&STANDARD.encode(wrong), 3).is_err(), "{wrong}");
+        let argon2 = new_hash(&"x".repeat(73), 4).unwrap();
+        for wrong in [&costly, &hash[..59], &argon2, "é", "!"] {
+            assert!(decode_hash(&STANDARD.encode(wrong)).is_err(), "{wrong}");
         }
-        assert!(decode_hash(&hash, 3).is_err());
+        assert!(decode_hash(&hash).is_err());
     }
 }

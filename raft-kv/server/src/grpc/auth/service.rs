@@ -71,11 +71,10 @@ impl AuthService {
 
     /// Returns the hash to store. As in etcd, a password takes precedence over a hash.
     async fn new_hash(&self, password: String, hashed: &str) -> Result<String, Status> {
-        let version = self.auth.member.cluster_version();
         if password.is_empty() && !hashed.is_empty() {
-            return password::decode_hash(hashed, version);
+            return password::decode_hash(hashed);
         }
-        password::hash(password, version, self.auth.member.config().bcrypt_cost).await
+        password::hash(password, self.auth.member.config().bcrypt_cost).await
     }
 
     /// Returns the current users and roles, and the sender of the request.
@@ -149,8 +148,8 @@ impl auth_server::Auth for AuthService {
         // The name may be long, and the request may wait for a while.
         let name = user.map(|_| name);
         let member = self.auth.member.clone();
-        let (version, cost) = (member.cluster_version(), member.config().bcrypt_cost);
-        let is_correct = password::is_correct(password, hash, version, cost).await?;
+        let cost = member.config().bcrypt_cost;
+        let is_correct = password::is_correct(password, hash, cost).await?;
         let Some(name) = name.filter(|_| is_correct) else {
             let text = "etcdserver: authentication failed, invalid user ID or password";
             return Err(Status::invalid_argument(text));
