@@ -130,13 +130,13 @@ pub fn lock(folder: &Path, who: &str) -> Result<File, Failure> {
         .truncate(false)
         .open(&name)
         .map_err(|error| Failure::file("open", &name, &error))?;
-    match fs4::FileExt::try_lock(&file) {
+    match file.try_lock() {
         Ok(()) => Ok(file),
-        Err(fs4::TryLockError::WouldBlock) => Err(Failure::Failed(format!(
+        Err(fs::TryLockError::WouldBlock) => Err(Failure::Failed(format!(
             "another `{who}` is running in {}. Wait for it to finish",
             folder.display()
         ))),
-        Err(fs4::TryLockError::Error(error)) => Err(Failure::file("lock", &name, &error)),
+        Err(fs::TryLockError::Error(error)) => Err(Failure::file("lock", &name, &error)),
     }
 }
 
