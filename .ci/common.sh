@@ -53,15 +53,16 @@ install_packages() {
         install --no-install-recommends "${missing[@]}"
 }
 
-# export_release VARIABLE previous|oldest: enables the tests that run that release and this one in
-# the same cluster.
+# keep_going COMMAND...: if the command fails, so does the suite, but its other tests still run.
+keep_going() { "$@" || trap 'exit 1' EXIT; }
+
+# Enables the tests that run the previous release and this one in the same cluster.
 export_release() {
-    local program
     if [ "$(git rev-parse --is-shallow-repository)" = false ]; then
-        program=$(.ci/previous-release "$2")
-        export "$1=$program"
+        PREVIOUS_RELEASE=$(.ci/previous-release)
+        export PREVIOUS_RELEASE
     else
-        skip_check "the $2 release" "the git history is missing"
+        skip_check "the previous release" "the git history is missing"
     fi
 }
 

@@ -14,7 +14,7 @@ from typing import Any
 from prose import without_prose
 
 LANES = {"lint", "labs", "cross", "test", "deploy", "kv", "teaching", "book"}
-WHEN = {"always", "asked", "changed"}
+WHEN = {"always", "asked", "changed", "slow"}
 SHARED = {".ci/common.sh", "tools/skip.sh"}
 # These lie in a package's folder, but cannot change what it does.
 NOT_COMPILED = re.compile(r"raft-kv/(clients|deploy)/|.*/(README|src/lib)\.md$")

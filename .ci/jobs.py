@@ -99,7 +99,7 @@ class Job:
         self.result = "passed" if passed else "FAILED"
         if passed and re.search(rb"skipped: .*, because ", self.log.read_bytes()):
             self.result += " with skips, and is not recorded"
-        elif self.suite.when == "changed" and not os.environ.get("CI_SEED"):
+        elif self.suite.when in ("changed", "slow") and not os.environ.get("CI_SEED"):
             if self.before and self.before == self.inputs():
                 record(self.suite.name, self.before[0], passed)
             else:

@@ -1,5 +1,6 @@
 """Runs the suites of .ci/suites.toml: some always, and the others if their inputs differ from those
 with which they last passed. A pass without skips updates .ci/passed; commit that file.
+The slowest suites run only by name, or with --slow, --all or --since.
 
 Lanes:
   lint       formatting, clippy, API documentation, the scripts' linters, rules for dependencies
@@ -69,12 +70,23 @@ def decide(
     return differs, f"it has {'not ' if differs else ''}passed with these inputs"
 
 
+def run(due: list[Suite], partial: set[Suite], left_out: int) -> int:
+    """Installs what the suites need, runs them, and returns the exit code."""
+    return (
+        subprocess.call([".ci/install", *dict.fromkeys(suite.lane for suite in due)])
+        # This takes seconds, and no suite should test a program that is out of date.
+        or min(subprocess.call(["cargo", "sync-chapters", "--check"]), 1)
+        or jobs.report(jobs.run(due, partial), left_out)
+    )
+
+
 def main() -> int:
     parser = argparse.ArgumentParser(
         "bash .ci/run", None, __doc__, formatter_class=argparse.RawTextHelpFormatter
     )
     add = parser.add_argument
     add("names", nargs="*", metavar="NAME", help="only these lanes, and these suites, due or not")
+    add("--slow", action="store_true", help="also run the slowest suites, if they are due")
     add("--all", action="store_true", help="ignore .ci/passed, and add the lane `cross`")
     add("--since", metavar="COMMIT", help="compare the inputs with COMMIT instead of .ci/passed")
     add("--dry-run", action="store_true", help="only print which suites would run, and why")
@@ -96,22 +108,22 @@ def main() -> int:
         raise InputError("\n  ".join(["no suite in .ci/suites.toml has these inputs:", *files]))
 
     plan = {suite: decide(checkout, suite, options, known) for suite in checkout.suites}
+    postponed = []
+    if not (options.slow or options.all or options.since):
+        slow = (it for it in plan if it.when == "slow" and it.name not in options.names)
+        postponed = [suite for suite in slow if plan[suite][0]]
+        plan |= dict.fromkeys(postponed, (False, "it is due, but runs only with --slow"))
     due = [suite for suite, (runs, _) in plan.items() if runs]
     partial = {suite for suite in due if plan[suite][1].startswith(PARTIAL)}
-    lanes = dict.fromkeys(suite.lane for suite in due)
     if options.list:
-        sys.stdout.writelines(f"{lane}\n" for lane in lanes)
+        sys.stdout.writelines(f"{lane}\n" for lane in dict.fromkeys(it.lane for it in due))
         return 0
     for suite, (runs, why) in plan.items():
         print(f"{'to run' if runs else 'left out':9} {suite.lane:10} {suite.name:17} {why}")
-    if options.dry_run:
-        return 0
-    return (
-        subprocess.call([".ci/install", *lanes])
-        # This takes seconds, and no suite should test a program that is out of date.
-        or min(subprocess.call(["cargo", "sync-chapters", "--check"]), 1)
-        or jobs.report(jobs.run(due, partial), left_out=len(plan) - len(due))
-    )
+    code = 0 if options.dry_run else run(due, partial, left_out=len(plan) - len(due))
+    if postponed:
+        print("Also due, with --slow or by name:", *(suite.name for suite in postponed))
+    return code
 
 
 if __name__ == "__main__":
