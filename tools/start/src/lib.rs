@@ -17,7 +17,7 @@ use std::io;
 use std::path::Path;
 
 pub use chapter::{Chapter, MINE};
-pub use page::Page;
+pub use page::{BEFORE_OLDER_DATA, OLDER_DATA, Page};
 pub use replay::Replay;
 pub use sources::{MANIFEST, Sources};
 pub use story::Story;

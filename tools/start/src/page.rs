@@ -9,7 +9,13 @@ use std::path::Path;
 use crate::chapter::{Chapter, letter};
 use crate::sources::read_text;
 
-const FOLDER: &str = "book/src";
+pub(crate) const FOLDER: &str = "book/src";
+
+/// The page of the reference whose listings let our copy of chapter 14 open older data. They count
+/// as the end of the page [`BEFORE_OLDER_DATA`], but a reader can skip them.
+pub const OLDER_DATA: &str = "reference/older-releases.md";
+/// The page that [`OLDER_DATA`] continues.
+pub const BEFORE_OLDER_DATA: &str = "14-history.md";
 
 /// A page of a chapter in which the reader writes code.
 #[derive(Debug, Clone, PartialEq, Eq)]

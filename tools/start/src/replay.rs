@@ -47,7 +47,13 @@ impl<'a> Replay<'a> {
 
     /// Carries out the next page. An error names the page, and the line of the block.
     pub fn follow(&mut self, page: &Page) -> io::Result<()> {
-        self.follow_lines(page, 0..usize::MAX)
+        self.follow_lines(page, 0..usize::MAX)?;
+        if page.file.ends_with(page::BEFORE_OLDER_DATA) {
+            let mut rest = page.clone();
+            rest.file = format!("{}/{}", page::FOLDER, page::OLDER_DATA);
+            self.follow(&rest)?;
+        }
+        Ok(())
     }
 
     /// Carries out the blocks that begin in these lines of the page.

@@ -22,22 +22,17 @@ async fn a_member_that_has_not_published_its_name_yet_is_asked_again() {
         .expect("the socket is bound")
         .to_string();
     let answering = tokio::spawn(async move {
-        for name in ["", r#""name":"one","#] {
+        for urls in ["", r#""http://host:1""#] {
             let (mut stream, _) = listener.accept().await.expect("the client connects");
             let mut request = Vec::new();
-            while !request.ends_with(b"{}") {
-                if request.starts_with(b"GET") && request.ends_with(b"\r\n\r\n") {
-                    request.clear();
-                    let answer = b"HTTP/1.1 404 Not Found\r\ncontent-length: 0\r\n\r\n";
-                    stream.write_all(answer).await.expect("the client reads");
-                }
+            while !request.ends_with(b"\r\n\r\n") {
                 let read = stream
                     .read_buf(&mut request)
                     .await
                     .expect("the client writes");
                 assert!(read > 0, "the request is incomplete");
             }
-            let list = format!(r#"{{"members":[{{{name}"peerURLs":["http://host:1"]}}]}}"#);
+            let list = format!(r#"{{"peerURLs":[{urls}]}}"#);
             let length = list.len();
             let answer = format!("HTTP/1.1 200 OK\r\ncontent-length: {length}\r\n\r\n{list}");
             let written = stream.write_all(answer.as_bytes()).await;

@@ -153,13 +153,16 @@ impl Reader<'_> {
         Ok(())
     }
 
-    /// Follows a page, closes its terminals, and prints how long that took.
+    /// Follows a page and its sequel, closes its terminals, and prints how long that took.
     fn follow_and_time(&mut self, page: &Page) -> Result<bool> {
         let started = Instant::now();
         let reached_end = self.follow_page(page);
         self.terminals.close();
         eprintln!("{}: {:.1} s", page.name, started.elapsed().as_secs_f32());
-        reached_end
+        match (reached_end?, &page.sequel) {
+            (true, Some(sequel)) => self.follow_and_time(sequel),
+            (reached_end, _) => Ok(reached_end),
+        }
     }
 
     /// Returns `false` if a problem kept the reader from reaching the end of the page.

@@ -7,7 +7,7 @@ use std::sync::LazyLock;
 
 use anyhow::{Context, Result};
 use regex::Regex;
-use start::Chapter;
+use start::{BEFORE_OLDER_DATA, Chapter, OLDER_DATA};
 
 use crate::finding::{Finding, Problem};
 use crate::reader::instruction::Instruction;
@@ -23,6 +23,8 @@ pub(super) struct Page {
     /// The path of the source, relative to the root of the repository.
     pub(super) markdown: PathBuf,
     pub(super) blocks: Vec<Block>,
+    /// The page of the reference that continues this one.
+    pub(super) sequel: Option<Box<Page>>,
 }
 
 /// A block whose caption tells the reader to do something.
@@ -53,22 +55,31 @@ pub(super) fn read(
     chapters: &[Option<Chapter>],
 ) -> Result<(Vec<Page>, Vec<Finding>)> {
     let chapter_of = |path: &Path| {
-        let name = path.to_str().filter(|it| is_followed(it))?;
+        let name = if path.with_extension("md") == Path::new(OLDER_DATA) {
+            BEFORE_OLDER_DATA
+        } else {
+            path.to_str().filter(|it| is_followed(it))?
+        };
         Some(Chapter::of_name(name)).filter(|it| chapters.contains(it))
     };
     let (rendered, findings) =
         site::render_only(workspace, folder, &|it| chapter_of(it).is_some())?;
-    let mut pages = Vec::new();
+    let mut pages = Vec::<Page>::new();
     for page in rendered {
         if let Some(chapter) = chapter_of(&page.html) {
             let html = fs::read_to_string(folder.join(&page.html))
                 .with_context(|| format!("cannot read {}", page.html.display()))?;
-            pages.push(Page {
+            let page = Page {
                 chapter,
                 name: page.html.with_extension("md").display().to_string(),
                 markdown: page.markdown,
                 blocks: blocks(&html),
-            });
+                sequel: None,
+            };
+            match pages.iter_mut().find(|it| it.name == BEFORE_OLDER_DATA) {
+                Some(before) if page.name == OLDER_DATA => before.sequel = Some(page.into()),
+                _ => pages.push(page),
+            }
         }
     }
     Ok((pages, findings))

@@ -28,7 +28,7 @@ pub(super) fn expand(
     terminals: &mut BTreeSet<u8>,
 ) -> Result<String, Problem> {
     let name = page.file_name().unwrap_or_default().to_string_lossy();
-    if !is_followed(&name) {
+    if !is_followed(&name) && !page.ends_with(start::OLDER_DATA) {
         return Err(Problem::new(
             "nothing would check this block: `cargo book follow` reads only chapters 01 to 19",
             "use a listing, a plain console block or a sh block",
