@@ -119,7 +119,7 @@ fn a_forgotten_revision_stays_refused_even_after_a_snapshot() {
 
 #[test]
 fn a_client_cannot_forge_a_compaction() {
-    claim("14b Opening older data", || {
+    claim("14b Your program", || {
         let mut nodes = SteppedCluster::<Store>::new(1)?;
         nodes.propose(1, &put(b""))?;
         nodes.settle()?;
