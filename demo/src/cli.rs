@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
+use std::time::Duration;
 
 use clap::error::ErrorKind;
 use clap::{CommandFactory, Parser, value_parser};
@@ -12,7 +13,7 @@ use raft_node::{NodeId, address};
 /// The first node creates the cluster, and the others join it, each with its own directory:
 ///
 ///   demo --data-dir data/one --bootstrap --listen 127.0.0.1:8866
-///   demo --data-dir data/two --join 1=127.0.0.1:8866
+///   demo --data-dir data/two --join 127.0.0.1:8866
 ///
 /// At the prompt, `s` shows the status, `p N` proposes to add N, `q` leaves the cluster, and `help`
 /// lists all commands. Ctrl-C ends the node without leaving. To restart it, pass only --data-dir.
@@ -27,10 +28,11 @@ pub(crate) struct Flags {
     #[arg(long, conflicts_with = "join")]
     pub(crate) bootstrap: bool,
 
-    /// Join a cluster through this member; can be given several times. A restarted node needs it
-    /// only if all other members have moved
-    #[arg(long, value_name = "ID=HOST:PORT", value_parser = member)]
-    join: Vec<(NodeId, String)>,
+    /// Join a cluster through the member at this address; can be given several times. A restarted
+    /// node needs it only if all other members have moved. ID=HOST:PORT also works, but only the
+    /// address counts
+    #[arg(long, value_name = "HOST:PORT", value_parser = member)]
+    join: Vec<(Option<NodeId>, String)>,
 
     /// The address to listen on; by default the address used last time, or a free port on 127.0.0.1
     #[arg(long, value_name = "HOST:PORT", value_parser = address::parse)]
@@ -56,7 +58,7 @@ pub(crate) struct Flags {
     /// to twenty ticks without one. Use the same value on all nodes, and pass it on every start
     #[arg(long, value_name = "MS", default_value_t = 100,
           value_parser = value_parser!(u64).range(1..=10_000))]
-    pub(crate) tick_ms: u64,
+    tick_ms: u64,
 
     /// Stop at the end of piped input. By default, the node keeps running
     #[arg(long)]
@@ -64,9 +66,25 @@ pub(crate) struct Flags {
 }
 
 impl Flags {
-    /// The members given to `--join`.
+    /// The members given to `--join` with an id.
     pub(crate) fn members(&self) -> BTreeMap<NodeId, String> {
-        self.join.iter().cloned().collect()
+        let members = self.joins_with_id();
+        members.map(|(id, at)| (id, at.clone())).collect()
+    }
+
+    /// The addresses given to `--join` without an id.
+    pub(crate) fn addresses(&self) -> Vec<String> {
+        let plain = self.join.iter().filter(|(id, _)| id.is_none());
+        plain.map(|(_, at)| at.clone()).collect()
+    }
+
+    fn joins_with_id(&self) -> impl Iterator<Item = (NodeId, &String)> {
+        self.join.iter().filter_map(|(id, at)| Some(((*id)?, at)))
+    }
+
+    /// The length of a tick.
+    pub(crate) fn tick(&self) -> Duration {
+        Duration::from_millis(self.tick_ms)
     }
 
     /// Checks the flags that depend on each other.
@@ -80,13 +98,13 @@ impl Flags {
             ));
         }
         let members = self.members();
-        for (id, address) in &self.join {
-            if Some(*id) == self.id {
+        for (id, address) in self.joins_with_id() {
+            if Some(id) == self.id {
                 return Err(format!(
                     "--join {id}={address} names this node itself; name a member of the cluster"
                 ));
             }
-            if members[id] != *address {
+            if members[&id] != *address {
                 return Err(format!(
                     "--join gives two addresses for node {id}; keep one"
                 ));
@@ -103,11 +121,13 @@ pub(crate) fn exit_with_usage(why: &str) -> ! {
         .exit()
 }
 
-fn member(text: &str) -> Result<(NodeId, String), String> {
-    let form = "a member is ID=HOST:PORT, for example 1=127.0.0.1:8866";
-    let (id, address) = text.split_once('=').ok_or(form)?;
+fn member(text: &str) -> Result<(Option<NodeId>, String), String> {
+    let Some((id, address)) = text.split_once('=') else {
+        return Ok((None, destination(text)?));
+    };
+    let form = "a member is HOST:PORT or ID=HOST:PORT, for example 127.0.0.1:8866";
     let id = id.parse().ok().filter(|id| *id > 0).ok_or(form)?;
-    Ok((id, destination(address)?))
+    Ok((Some(id), destination(address)?))
 }
 
 /// Parses an address to which a node can connect.

@@ -91,6 +91,7 @@ fn options(contents: &Contents) -> Options {
         advertise: about.advertise.clone(),
         bootstrap: !left && join.is_empty(),
         join,
+        join_addresses: Vec::new(),
         has_left: false,
     }
 }

@@ -8,9 +8,11 @@
 //! | [`cli`] | the command line |
 //! | [`starting`], [`options`] | how a node starts, and the options that it stores |
 //! | [`prompt`] | the commands of a running node |
+//! | [`commentary`] | what a running node says without being asked |
 //! | [`conversion`] | converts a directory that has the file `node.raft` |
 
 mod cli;
+mod commentary;
 mod conversion;
 mod options;
 mod prompt;

@@ -25,12 +25,20 @@ pub(crate) struct Options {
     pub(crate) bootstrap: bool,
     /// The members through which the node joins a cluster.
     pub(crate) join: BTreeMap<NodeId, String>,
+    /// More such members, whose ids are unknown. They have a field of their own so that earlier
+    /// releases can still read the file.
+    pub(crate) join_addresses: Vec<String>,
     /// Whether the node has left its cluster. If so, the next start removes the node's data files,
     /// but keeps `options.json`.
     pub(crate) has_left: bool,
 }
 
 impl Options {
+    /// The addresses of all members through which the node joins a cluster.
+    pub(crate) fn contacts(&self) -> impl Iterator<Item = &String> {
+        self.join.values().chain(&self.join_addresses)
+    }
+
     /// Reads the file, if there is one.
     ///
     /// # Errors

@@ -3,6 +3,7 @@
 use std::fmt::Display;
 use std::io::{self, BufRead, IsTerminal, Write};
 use std::ops::ControlFlow;
+use std::pin::pin;
 use std::thread;
 use std::time::Duration;
 
@@ -13,6 +14,7 @@ use tokio::time::timeout;
 
 use crate::Result;
 use crate::cli::Flags;
+use crate::commentary;
 use crate::options::Options;
 use crate::starting::Prepared;
 use crate::sum::Sum;
@@ -22,6 +24,9 @@ const JOIN_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The number that `p` proposes by default.
 const DEFAULT_NUMBER: u64 = 3;
+
+const OLD_SUM: &str =
+    "this sum may be old: without a leader, this node cannot tell which entries are committed";
 
 const HELP: &str = "\
 s, status        show this node's role, its sum and the members
@@ -49,6 +54,8 @@ pub(crate) async fn serve(mut prepared: Prepared, flags: &Flags) -> Result<()> {
     };
     prepared.options.save(&directory)?;
     say(format!("listening on {}", node.listening()));
+    remark(format!("this is node {}", node.id()));
+    let mut remarks = commentary::start(&node, flags);
 
     let mut prompt = Prompt {
         node: node.clone(),
@@ -57,25 +64,31 @@ pub(crate) async fn serve(mut prepared: Prepared, flags: &Flags) -> Result<()> {
         has_joined: false,
     };
     let is_terminal = io::stdin().is_terminal();
+    // Shows the prompt, or moves the cursor back so that the next line overwrites it.
+    let show = |text: &str| {
+        if is_terminal {
+            let _ = write!(io::stdout(), "{text}").and_then(|()| io::stdout().flush());
+        }
+    };
     let (mut lines, mut has_input) = (read_lines(), true);
     loop {
-        if is_terminal {
-            let _ = write!(io::stdout(), "> ").and_then(|()| io::stdout().flush());
-        }
+        show("> ");
         let line = tokio::select! {
             why = node.stopped_because() => return Err(format!("the node has stopped: {why}").into()),
             Ok(()) = node.joined(), if !prompt.has_joined => {
-                if is_terminal {
-                    // Overwrite the prompt.
-                    let _ = write!(io::stdout(), "\r");
-                }
+                show("\r");
                 prompt.announce_cluster();
+                continue;
+            }
+            Some(line) = remarks.recv() => {
+                show("\r");
+                remark(line);
                 continue;
             }
             line = lines.recv(), if has_input => line,
         };
         match line {
-            Some(line) => match prompt.execute(&line).await {
+            Some(line) => match with_remarks(prompt.execute(&line), &mut remarks).await {
                 Ok(ControlFlow::Continue(())) => {}
                 Ok(ControlFlow::Break(())) => break,
                 Err(why) => say(format!("error: {why}")),
@@ -91,6 +104,26 @@ pub(crate) async fn serve(mut prepared: Prepared, flags: &Flags) -> Result<()> {
 /// Prints a line. Unlike `println!`, this does not panic if the output is closed.
 fn say(line: impl Display) {
     let _ = writeln!(io::stdout(), "{line}");
+}
+
+/// Prints a line on the standard error, where a script does not mistake it for an answer.
+fn remark(line: impl Display) {
+    let _ = writeln!(io::stderr(), "{line}");
+}
+
+/// Runs a command and prints remarks meanwhile, because a command may wait through an election.
+async fn with_remarks<T>(
+    command: impl Future<Output = T>,
+    remarks: &mut mpsc::UnboundedReceiver<String>,
+) -> T {
+    let mut command = pin!(command);
+    loop {
+        tokio::select! {
+            biased;
+            Some(line) = remarks.recv() => remark(line),
+            outcome = &mut command => return outcome,
+        }
+    }
 }
 
 /// Reads the standard input in a thread of its own, because that read cannot be cancelled.
@@ -156,6 +189,9 @@ impl Prompt {
             "node {id}: {role}, term {term}, leader {leader}, sum {sum}, members {}",
             members.join(" ")
         ));
+        if status.leader.is_none() {
+            remark(OLD_SUM);
+        }
         Ok(())
     }
 
@@ -199,6 +235,7 @@ impl Prompt {
             id: None,
             bootstrap: false,
             join: others,
+            join_addresses: Vec::new(),
             has_left: true,
             ..self.options.clone()
         };

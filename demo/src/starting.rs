@@ -2,7 +2,6 @@
 
 use std::fs::{File, TryLockError};
 use std::path::Path;
-use std::time::Duration;
 
 use raft_node::disk::RealDirectory;
 use raft_node::store::{Identity, StableFile};
@@ -71,7 +70,7 @@ pub(crate) fn prepare(flags: &Flags) -> Result<Prepared, StartError> {
             }
             // The node finds the members in its log, so ignore any stored `--join` addresses.
             // `--join` is needed again only if all other members have changed their addresses.
-            options.join = flags.members();
+            (options.join, options.join_addresses) = (flags.members(), flags.addresses());
         }
         None => {
             check_has_cluster(path, &options)?;
@@ -118,12 +117,12 @@ fn stored_options(directory: &RealDirectory) -> Result<Options, String> {
 }
 
 fn check_has_cluster(path: &Path, options: &Options) -> Result<(), StartError> {
-    if options.bootstrap || !options.join.is_empty() {
+    if options.bootstrap || options.contacts().next().is_some() {
         return Ok(());
     }
     Err(StartError::Usage(format!(
-        "{} contains no node yet. Pass --bootstrap to create a new cluster, or --join ID=HOST:PORT \
-         to join one",
+        "{} contains no node yet. Pass --bootstrap to create a new cluster, or --join HOST:PORT to \
+         join one",
         path.display()
     )))
 }
@@ -142,9 +141,9 @@ fn check_id(path: &Path, wanted: Option<NodeId>, found: NodeId) -> Result<(), St
 /// Combines the stored options with those of the command line, which take precedence.
 fn merge(mut options: Options, flags: &Flags) -> Options {
     options.id = flags.id.or(options.id);
-    if flags.bootstrap || !flags.members().is_empty() {
+    if flags.bootstrap || !flags.members().is_empty() || !flags.addresses().is_empty() {
         options.bootstrap = flags.bootstrap;
-        options.join = flags.members();
+        (options.join, options.join_addresses) = (flags.members(), flags.addresses());
     }
     if let Some(listen) = &flags.listen {
         // Reset the advertised address, because it was chosen for the old listen address.
@@ -155,7 +154,7 @@ fn merge(mut options: Options, flags: &Flags) -> Options {
 }
 
 fn configure(path: &Path, options: &Options, flags: &Flags) -> Builder<Sum> {
-    let mut node = Node::<Sum>::open(path).tick(Duration::from_millis(flags.tick_ms));
+    let mut node = Node::<Sum>::open(path).tick(flags.tick());
     if let Some(id) = options.id {
         node = node.id(id);
     }
@@ -168,5 +167,5 @@ fn configure(path: &Path, options: &Options, flags: &Flags) -> Builder<Sum> {
     if let Some(lost) = flags.replace {
         node = node.replace(lost);
     }
-    options.join.values().fold(node, Builder::join)
+    options.contacts().fold(node, Builder::join)
 }
