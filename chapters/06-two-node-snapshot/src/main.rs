@@ -29,6 +29,6 @@ fn run() -> Result<()> {
     match std::env::args().nth(1).as_deref() {
         None => by_hand::run(),
         Some("threads") => threads::demo(),
-        Some(other) => Err(format!("unknown argument: {other}").into()),
+        Some(_) => Err("expected no argument, or `threads`".into()),
     }
 }

@@ -7,6 +7,7 @@ use super::cluster::Cluster;
 pub fn run() -> Result<()> {
     let mut cluster = Cluster::new(2)?;
     cluster.bootstrap()?;
+    println!("The state is now a sum. Node 1 adds up 1 to 12, and compacts its own log.");
     for number in 1..=12_u64 {
         cluster.node(1)?.propose(&number.to_le_bytes())?;
     }

@@ -1,22 +1,10 @@
-//! What `cargo run` shows: one run, with the messages under their real names.
+//! What `cargo run` shows: one run of the simulation.
 
 use super::Result;
-use super::cluster::Cluster;
+use super::simulation;
 
-/// Adds a node, and restarts it.
+/// Plays one seed, and draws it.
 pub fn run() -> Result<()> {
-    let mut cluster = Cluster::new(2)?;
-    cluster.bootstrap()?;
-    for number in 1..=12_u64 {
-        cluster.node(1)?.propose(&number.to_le_bytes())?;
-    }
-
-    println!("Node 2 joins.");
-    cluster.node(1)?.add_voter(2)?;
-    cluster.deliver_all()?;
-
-    println!("Node 2 crashes.");
-    cluster.node(2)?.restart()?;
-    println!("  {}", cluster.node(2)?.status()?);
-    cluster.deliver_all()
+    println!("Three nodes on a faulty network. This is seed 7; try another as the argument.");
+    simulation::show(7)
 }

@@ -1,6 +1,7 @@
 //! A replicated system, built on the engine `raft-kernel`.
 
 pub mod by_hand;
+pub mod chart;
 pub mod checker;
 pub mod cluster;
 pub mod draw;
@@ -28,14 +29,11 @@ fn main() {
 }
 
 fn run() -> Result<()> {
+    let usage = "expected no argument, `threads`, `search`, or a seed such as 7";
     match std::env::args().nth(1).as_deref() {
         None => by_hand::run(),
         Some("threads") => threads::demo(),
         Some("search") => simulation::search(),
-        Some(seed) => {
-            let seed = seed.parse().map_err(|_| format!("not a seed: {seed}"))?;
-            println!("{}", simulation::run(seed)?.join("\n"));
-            Ok(())
-        }
+        Some(seed) => simulation::show(seed.parse().map_err(|_| usage)?),
     }
 }

@@ -72,6 +72,8 @@ pub(super) fn plain(text: &str) -> Line {
             r"[─-╿]|[|+]-+[|+]|^\|.*\|",
             // The compiler's excerpt, and its carets.
             r"^ *[0-9]* \|",
+            // A row of chapter 08's chart.
+            r"^node [0-9]+  [.cLx]+\s*$",
             // A node's log, with a box for each entry.
             r"^ *node [0-9]+:.*\[[0-9]+ t[0-9]+ ",
         ];
