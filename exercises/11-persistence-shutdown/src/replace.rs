@@ -12,7 +12,7 @@
 use crate::disk::{Disk, Failed};
 
 /// The name of the file.
-pub const FILE: &str = "node.raft";
+pub const FILE: &str = "node";
 
 /// Replaces the content of [`FILE`] with these bytes.
 pub fn replace(disk: &mut Disk, bytes: &[u8]) -> Result<(), Failed> {

@@ -2,6 +2,7 @@
 //!
 //! Every task must meet these conditions:
 //!
+//! - The starter's first line begins with the task's kind.
 //! - The starter compiles, and the test of each claim reaches a `todo!`.
 //! - The solution passes, also with the import from `super` that the starter may ask for.
 //! - It has stubs. Each passes exactly the claims that it lists, and fails at least one.
@@ -326,6 +327,15 @@ fn read_through(root: &Path, task: &Task, findings: &mut Findings) -> Result<(),
     }
     if !starter.starts_with("//!") || !starter.contains("todo!(\"") {
         find("the starter needs a doc comment with the task, and a todo! with a message".into());
+    }
+    if !starter
+        .to_lowercase()
+        .starts_with(&format!("//! {}:", about.kind))
+    {
+        find(format!(
+            "its kind is \"{}\", but the starter's first line says otherwise",
+            about.kind
+        ));
     }
     if text::read(&root.join(task.solution()))?.contains("todo!") {
         find("the solution contains a todo!".into());

@@ -3,10 +3,10 @@
 use crate::disk::{Disk, Failed};
 
 /// The name of the file.
-pub const FILE: &str = "node.raft";
+pub const FILE: &str = "node";
 
 /// The name of the file while it is being written.
-const TEMPORARY: &str = "node.raft.tmp";
+const TEMPORARY: &str = "node.new";
 
 /// Replaces the content of [`FILE`] with these bytes.
 pub fn replace(disk: &mut Disk, bytes: &[u8]) -> Result<(), Failed> {
