@@ -3,16 +3,16 @@
 use std::fmt;
 
 use crate::Stage;
-use crate::cluster::{Action, Cluster, Record, Setup};
+use crate::cluster::{Action, Cluster, Envelope, Record, Setup};
 use crate::engine::Engine;
-use crate::judge::{Evidence, Judge, Precautions, Trigger};
-use crate::liveness;
+use crate::judge::{Evidence, Judge, Precautions, SNAPSHOT_RESPONSE, Trigger};
+use crate::liveness::{self, SNAPSHOT_ASSUMED, SNAPSHOT_REPEATED};
 use crate::report::Report;
 use crate::rule::{Rule, Stop, Verdict, Violation};
 use crate::scenarios::{SCENARIOS, Scenario};
 use crate::shrink::{self, Recording};
 use crate::simulation::Simulation;
-use crate::story::{Detail, Story};
+use crate::story::{Clue, Detail, Story};
 use crate::{adversary, chaos};
 
 /// One run of a cluster.
@@ -108,6 +108,7 @@ impl<'a> Examiner<'a> {
             precautions: Precautions::Enforced,
             evidence: Evidence::Messages,
             diagnosis: None,
+            replaces_snapshot_responses: false,
         };
         let setup = liveness::choose_evidence(setup).and_then(|evidence| {
             let setup = Setup { evidence, ..setup };
@@ -127,23 +128,26 @@ impl<'a> Examiner<'a> {
             Ok(shared) => case.setup(*shared),
             Err(stop) => return violation(Err(stop.clone())).map(Report::without_run),
         };
-        let tell = |setup, detail| {
+        let tell = |setup, detail, blames_response| {
             before_telling();
-            let (simulation, verdict) = case.run(setup, Some(Story::default()));
-            Report::new(&simulation, violation(verdict), detail, None)
+            let (mut simulation, verdict) = case.run(setup, Some(Story::default()));
+            let found = violation(verdict).map(|it| advise(&mut simulation, it, blames_response));
+            Report::new(&simulation, found, detail, None)
         };
         match self.presentation {
             Presentation::Full => {
+                let mut blames_response = false;
                 // A call that ends the process is avoided only in the first run.
                 if setup.engine.fatal.is_none()
-                    && let (simulation, Err(Stop::Broken(_))) = case.run(setup, None)
+                    && let (simulation, Err(Stop::Broken(found))) = case.run(setup, None)
                 {
                     setup.diagnosis = diagnose(&simulation.cluster.judge, setup);
+                    blames_response = is_due_to_snapshot_response(case, setup, &simulation, &found);
                 }
-                return Some(tell(setup, Detail::Full));
+                return Some(tell(setup, Detail::Full, blames_response));
             }
             Presentation::AsItHappened => {
-                return Some(tell(setup, Detail::Short)).filter(|it| it.violation.is_some());
+                return Some(tell(setup, Detail::Short, false)).filter(|it| it.violation.is_some());
             }
             Presentation::Shrunk | Presentation::Unshrunk => {}
         }
@@ -165,10 +169,11 @@ impl<'a> Examiner<'a> {
         {
             (simulation, found) = (shorter, *truncation);
         }
+        let blames_response = is_due_to_snapshot_response(case, setup, &simulation, &found);
         // Of all waits, only a recovery can be repeated after a shrunk run.
         let is_scripted_wait = found.rule.is_liveness() && simulation.recovery.is_none();
         if is_scripted_wait || matches!(found.rule, Rule::Flood | Rule::Redirects) {
-            return Some(tell(setup, Detail::Short));
+            return Some(tell(setup, Detail::Short, blames_response));
         }
         if found.rule.is_precaution() {
             // The damage that follows says more than the broken precaution alone.
@@ -184,6 +189,7 @@ impl<'a> Examiner<'a> {
             }
         }
         if self.presentation == Presentation::Unshrunk {
+            let found = advise(&mut simulation, found, blames_response);
             return Some(Report::new(&simulation, Some(found), Detail::Short, None));
         }
         let (steps, warning) = (
@@ -193,15 +199,16 @@ impl<'a> Examiner<'a> {
         let recording = Recording::of(simulation, &found);
         let shrunk = shrink::shrink(recording, &found, warning.as_ref().map(|(_, it)| it));
         before_telling();
-        let (simulation, verdict) = shrunk.replay(Some(Story::default()));
-        Some(match violation(verdict) {
+        let (mut simulation, verdict) = shrunk.replay(Some(Story::default()));
+        let shown = violation(verdict).map(|it| advise(&mut simulation, it, blames_response));
+        Some(match shown {
             Some(found) => Report::new(
                 &simulation,
                 Some(found),
                 Detail::Short,
                 shrunk.recovery.is_none().then_some(steps),
             ),
-            None => tell(setup, Detail::Short).or_violation(found),
+            None => tell(setup, Detail::Short, blames_response).or_violation(found),
         })
     }
 }
@@ -224,6 +231,51 @@ fn diagnose(judge: &Judge, setup: Setup<'_>) -> Option<Trigger> {
         }
     }
     None
+}
+
+/// Whether `case`, which has ended with `found`, passes if the leaders get their acknowledgements of
+/// snapshots as `AppendEntriesResponse`. A wrong `match_index` shows only later, as a panic or a
+/// missing commit, and nothing in that run tells which response it came from.
+fn is_due_to_snapshot_response(
+    case: Case,
+    setup: Setup<'_>,
+    simulation: &Simulation<'_>,
+    found: &Violation,
+) -> bool {
+    let is_cured = |case: Case| {
+        let setup = Setup {
+            replaces_snapshot_responses: true,
+            ..case.setup(setup)
+        };
+        case.run(setup, None).1.is_ok()
+    };
+    // Any change can steer a seed past a rare failure, so a scenario has to confirm the result.
+    let is_confirmed = || {
+        let scenario = Case::named("far-behind").expect("the scenario exists");
+        violation(scenario.run(scenario.setup(setup), None).1).is_some() && is_cured(scenario)
+    };
+    matches!(found.rule, Rule::Panic | Rule::Exception | Rule::Progress)
+        && last_snapshot_response(&simulation.cluster.sent).is_some()
+        && is_cured(case)
+        && (matches!(case, Case::Scenario(_)) || is_confirmed())
+}
+
+/// Points `found` and its story to the response to a snapshot, unless its advice does so already.
+fn advise(simulation: &mut Simulation<'_>, found: Violation, blames_response: bool) -> Violation {
+    let is_precise = matches!(found.mistake, Some(SNAPSHOT_REPEATED | SNAPSHOT_ASSUMED));
+    let response = last_snapshot_response(&simulation.cluster.sent);
+    if !blames_response || is_precise || response.is_none() {
+        return found;
+    }
+    if let Some(story) = &mut simulation.cluster.story {
+        story.clue = Clue::showing(response);
+    }
+    found.mistake(SNAPSHOT_RESPONSE)
+}
+
+fn last_snapshot_response(sent: &[Envelope]) -> Option<&Envelope> {
+    sent.iter()
+        .rfind(|it| it.is_delivered && it.message.as_append_response().is_some())
 }
 
 fn violation(verdict: Verdict) -> Option<Violation> {

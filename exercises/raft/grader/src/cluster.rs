@@ -37,6 +37,9 @@ pub(crate) struct Setup<'a> {
     pub(crate) evidence: Evidence,
     /// The kind of request after which the engine is known to delete entries wrongly.
     pub(crate) diagnosis: Option<Trigger>,
+    /// Whether the engine gets each acknowledgement of a snapshot as an `AppendEntriesResponse`.
+    /// Such a run only helps to explain a failure, and is never judged by itself.
+    pub(crate) replaces_snapshot_responses: bool,
 }
 
 /// One event on one node.
@@ -190,7 +193,9 @@ impl<'a> Cluster<'a> {
                 tell(&mut self.story, |story| story.delivery(place, envelope));
                 (*origin, envelope.is_delivered) = (envelope.origin, true);
                 self.judge.delivered(origin.from, node, &envelope.message);
-                let message = &envelope.message;
+                let replacement = envelope.message.as_append_response();
+                let replacement = replacement.filter(|_| self.setup.replaces_snapshot_responses);
+                let message = replacement.as_ref().unwrap_or(&envelope.message);
                 let method = if message.is_custom() {
                     "receive_custom"
                 } else {

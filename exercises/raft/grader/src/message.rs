@@ -77,6 +77,20 @@ impl Message {
         matches!(self, Message::Custom(_))
     }
 
+    /// The `AppendEntriesResponse` that acknowledges the same, if this acknowledges a snapshot.
+    pub(crate) fn as_append_response(&self) -> Option<Message> {
+        match self {
+            Message::InstallSnapshotResponse(it) if it.match_index > 0 => Some(
+                Message::AppendEntriesResponse(course_api::AppendEntriesResponse {
+                    term: it.term,
+                    success: true,
+                    match_index: it.match_index,
+                }),
+            ),
+            _ => None,
+        }
+    }
+
     /// The sender's role, unless this is one of the course's responses, which any node may send.
     pub(crate) fn role(&self) -> Option<Role> {
         match self {

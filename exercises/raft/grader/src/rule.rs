@@ -64,6 +64,7 @@ pub(crate) enum Rule {
     Linearizability,
     Redirects,
     StableLeader,
+    FirstHeartbeat,
     Progress,
     Compaction,
     Interface,
@@ -112,7 +113,11 @@ impl Rule {
     pub(crate) fn is_liveness(self) -> bool {
         matches!(
             self,
-            Rule::StableLeader | Rule::Progress | Rule::Compaction | Rule::Redirects
+            Rule::StableLeader
+                | Rule::FirstHeartbeat
+                | Rule::Progress
+                | Rule::Compaction
+                | Rule::Redirects
         )
     }
 
@@ -137,6 +142,7 @@ impl Rule {
             Rule::Linearizability => "K1, K2",
             Rule::Redirects => "K3",
             Rule::StableLeader => "E1, E2, E6",
+            Rule::FirstHeartbeat => "E6",
             Rule::Progress => "R2, R5, C4",
             Rule::Compaction => "S1",
             _ => return None,
@@ -151,7 +157,7 @@ impl Rule {
             Rule::OneVote | Rule::MajorityElects | Rule::ElectionSafety => {
                 "tour/elections.html#one-vote"
             }
-            Rule::StableLeader => "tour/elections.html#roles",
+            Rule::StableLeader | Rule::FirstHeartbeat => "tour/elections.html#roles",
             Rule::LogMatching | Rule::ConsistencyCheck => "tour/log.html#consistency-check",
             Rule::LeaderAppendOnly => "tour/log.html#repair",
             Rule::KeepEntries => "tour/log.html#late-message",
@@ -233,6 +239,8 @@ impl Rule {
                  none."],
             Rule::StableLeader => ["A leader emerges", "sections 5.2 and 5.6",
                 "A connected majority elects a leader, and keeps it while nothing fails."],
+            Rule::FirstHeartbeat => ["The first heartbeat", "section 5.2, figure 2",
+                "A new leader sends AppendEntries to every follower at once."],
             Rule::Progress => ["Commands complete", "section 5.3",
                 "With a stable leader, a command is applied by all connected nodes, and answered."],
             Rule::Compaction => ["The log is compacted", "section 7",

@@ -4,6 +4,7 @@
 //! wait for progress. If an engine's design avoids the situation, the scenario goes on regardless.
 //! Each is followed by a recovery of the whole cluster.
 
+mod first_heartbeat;
 mod redirects;
 mod steps;
 mod waiting_clients;
@@ -50,7 +51,7 @@ const fn scenario(
 pub(crate) const SCENARIOS: &[Scenario] = {
     use Stage::{Clients, Elections, Persistence, Replication, Safety, Snapshots};
     &[
-        scenario(Elections, "first-election", 3, |_| Ok(()), "three nodes elect a leader and keep it"),
+        scenario(Elections, "first-election", 3, first_election, "three nodes elect a leader and keep it"),
         scenario(Elections, "leader-fails", 3, leader_fails, "a lost leader is replaced, and steps down"),
         scenario(Elections, "two-candidates", 3, two_candidates, "only one candidate wins a term"),
         scenario(Elections, "split-vote", 3, split_vote, "a split vote does not repeat for ever"),
@@ -98,6 +99,10 @@ fn is_vote(envelope: &Envelope) -> bool {
 
 fn is_snapshot(envelope: &Envelope) -> bool {
     matches!(*envelope.message, Message::InstallSnapshot(_))
+}
+
+fn first_election(sim: &mut Sim<'_>) -> Verdict {
+    sim.check_first_heartbeats()
 }
 
 fn leader_fails(sim: &mut Sim<'_>) -> Verdict {
@@ -276,7 +281,44 @@ fn diverging_logs(sim: &mut Sim<'_>) -> Verdict {
         sim.start_over(0)?;
         interrupt_repair(sim, on_leader, on_follower)?;
     }
+    // Without a no-op, n1 needs a command. With one, a command could leave such a gap.
+    for on_leader in [0, 1] {
+        sim.start_over(0)?;
+        conflict_within_term(sim, on_leader)?;
+    }
     Ok(())
+}
+
+/// n2 has entries of one term, of which n1 has only the first ones. A request of n1 conflicts with
+/// a later one at its previous entry, and n2 must keep those that match.
+fn conflict_within_term(sim: &mut Sim<'_>, on_leader: usize) -> Verdict {
+    // The log of n3 stays empty, so that it votes for n2 however much n2 deletes.
+    sim.lead(2, &[1, 2])?;
+    sim.write(2, 1)?;
+    // An engine may protect its committed entries, so n2 does not learn that n1 has the next one.
+    sim.cut.insert((1, 2));
+    let write = sim.append(None, "x");
+    sim.send(2, &write)?;
+    sim.run(sim.timeout() / 3)?;
+    sim.connect(&[]);
+    sim.write(2, on_leader + 1)?;
+    sim.elect(1, &[1, 3])?;
+    sim.connect(&[]);
+    sim.write(1, on_leader)?;
+    // A leader begins at the end of the log that it was elected with, so n1 needs another term.
+    // n2 must not win, or it might name entries that it has never sent, which the judge cannot trace.
+    sim.connect(&[&[2, 3]]);
+    sim.campaign(2)?;
+    sim.cut.insert((3, 2));
+    sim.settle()?;
+    sim.elect(1, &[1, 3])?;
+    // The responses are lost, because a complete repair would bring a deleted entry back.
+    sim.connect(&[]);
+    sim.cut.remove(&(1, 2));
+    sim.settle()?;
+    // Only a leader has to show its log.
+    sim.lead(2, &[2, 3])?;
+    sim.write(2, 1)
 }
 
 /// n2 has an entry that it does not know to be committed. After it, n1 and n2 have `on_leader` and

@@ -14,6 +14,9 @@ use crate::story::describe_command;
 
 pub(crate) const SNAPSHOT_NOT_RESTORED: &str = "The snapshot has not reached the state machine. \
     Call io.restore in `start`, and when a snapshot is installed.";
+pub(crate) const SNAPSHOT_RESPONSE: &str = "The leader mishandles the response to InstallSnapshot. \
+    Raise match_index to the index in that response, which is the snapshot's last, not one more. \
+    Only next_index is one higher.";
 pub(super) const SESSIONS_OF_SNAPSHOT: &str = "A snapshot must hold the sessions, with their \
     results, exactly as they were at its last index.";
 
@@ -269,7 +272,11 @@ impl Judge {
             .leaderships
             .range(..term)
             .any(|(_, it)| it.leader == node);
+        let one_short = leadership.followers.iter().filter(|(id, follower)| {
+            !holders.contains(id) && follower.confirmed_snapshot == Some(entry.index - 1)
+        });
         let mistake = match self.handling.as_deref() {
+            _ if holders.len() + one_short.count() >= self.nodes.majority() => SNAPSHOT_RESPONSE,
             _ if leadership.has_stale_response => {
                 "A response from an earlier term is counted. Ignore responses from other terms."
             }

@@ -25,7 +25,7 @@ use course_api::{Command, Disk, Index, Millis, NodeId, Term};
 
 pub(crate) use clients::{Clients, Request};
 use commitment::History;
-pub(crate) use commitment::SNAPSHOT_NOT_RESTORED;
+pub(crate) use commitment::{SNAPSHOT_NOT_RESTORED, SNAPSHOT_RESPONSE};
 pub(crate) use custom::Evidence;
 use elections::Election;
 pub(crate) use elections::REFUSES_ITS_LEADER;

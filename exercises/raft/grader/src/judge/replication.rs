@@ -44,6 +44,8 @@ pub(super) struct Follower {
     pub(super) acknowledged: Index,
     /// The highest index whose acknowledgement has reached the leader.
     pub(super) confirmed: Index,
+    /// The highest such index in an `InstallSnapshotResponse`.
+    pub(super) confirmed_snapshot: Option<Index>,
 }
 
 impl Leadership {
@@ -275,7 +277,11 @@ impl Judge {
         let term = message.term();
         if let Some(index) = acknowledged(message) {
             self.leaderships.entry(term).and_modify(|it| {
-                it.followers[from].confirmed = index.max(it.followers[from].confirmed);
+                let follower = &mut it.followers[from];
+                follower.confirmed = index.max(follower.confirmed);
+                if matches!(message, Message::InstallSnapshotResponse(_)) {
+                    follower.confirmed_snapshot = follower.confirmed_snapshot.max(Some(index));
+                }
             });
             if term < self.nodes[to].term {
                 self.leaderships
@@ -376,9 +382,10 @@ impl Judge {
                 "The follower does not check that it has an entry with prev_log_term at \
                  prev_log_index.",
             ),
-            Some(Message::InstallSnapshot(_)) => {
-                Some("Acknowledge only the snapshot's last index.")
-            }
+            Some(Message::InstallSnapshot(_)) => Some(
+                "In the response to InstallSnapshot, match_index is the snapshot's last index, not \
+                 one more, and not the end of the follower's log.",
+            ),
             _ => None,
         };
         let seen = format!(

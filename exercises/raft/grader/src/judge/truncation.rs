@@ -42,9 +42,10 @@ impl Trigger {
         match self {
             Trigger::Mismatch => {
                 "When a request does not match its log, the follower deletes too much, such as \
-                 everything after commit_index. Those entries may be committed without its \
-                 knowledge. Keep the log when you refuse a request or change your term or role, and \
-                 delete only from the first entry that conflicts."
+                 everything after commit_index, or all entries of the conflicting term. Those \
+                 entries may be committed without its knowledge. Keep the log when you refuse a \
+                 request or change your term or role, and delete only from the first entry that \
+                 conflicts."
             }
             Trigger::OlderTerm => {
                 "The follower looks for a conflict with the term of the request, or with \

@@ -19,6 +19,7 @@ mod workload;
 use course_api::NodeId;
 
 pub(crate) use probe::{choose_evidence, measure_timeout};
+pub(crate) use repair::{SNAPSHOT_ASSUMED, SNAPSHOT_REPEATED};
 pub(crate) use waits::allowance;
 
 use crate::Stage;

@@ -12,6 +12,14 @@ use crate::story::Clue;
 pub(super) const LEADER_IS_SILENT: &str = "A leader must keep sending to every follower, even \
     while it waits for a response. The request or the response may be lost.";
 
+pub(crate) const SNAPSHOT_REPEATED: &str = "The same snapshot is sent again and again. The \
+    follower must acknowledge it, even if it ignores it, and the leader must then continue after \
+    the snapshot.";
+
+pub(crate) const SNAPSHOT_ASSUMED: &str = "The leader acts as if the follower had its latest \
+    snapshot. Take match_index only from the response, which may be about an earlier snapshot, and \
+    send a lost one again.";
+
 /// The likely mistake, and the messages that show it.
 type Explanation = (&'static str, Clue);
 
@@ -41,9 +49,6 @@ impl Simulation<'_> {
         let needs_snapshot = self.view(node).log.index < self.view(leader).disk.snapshot.last_index;
         match (request.map(|it| (it, &*it.message)), response) {
             (Some((request, Message::InstallSnapshot(it))), _) => {
-                let mistake = "The same snapshot is sent again and again. The follower must \
-                               acknowledge it, even if it ignores it, and the leader must then \
-                               continue after the snapshot.";
                 let clue = match response {
                     Some(response)
                         if acknowledged(&response.message) >= Some(it.snapshot.last_index) =>
@@ -58,7 +63,7 @@ impl Simulation<'_> {
                     }
                     None => Clue::showing([request]),
                 };
-                (mistake, clue.and(response))
+                (SNAPSHOT_REPEATED, clue.and(response))
             }
             _ if needs_snapshot => self.missing_snapshot(leader, node, request),
             (Some((request, Message::AppendEntries(it))), Some(response)) => {
@@ -87,8 +92,7 @@ impl Simulation<'_> {
                 && matches!(*it.message, Message::InstallSnapshot(_))
         });
         let mistake = if snapshot.is_some() {
-            "The leader acts as if the follower had its latest snapshot. Take match_index only \
-             from the response, which may be about an earlier snapshot, and send a lost one again."
+            SNAPSHOT_ASSUMED
         } else {
             "The leader has compacted the entries that this follower needs. It must send \
              InstallSnapshot in their place."

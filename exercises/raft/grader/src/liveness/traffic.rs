@@ -38,7 +38,7 @@ impl Simulation<'_> {
     }
 
     /// Ends the run, and passes the clue to the story.
-    pub(super) fn fail<T>(&mut self, (violation, clue): Diagnosis) -> Verdict<T> {
+    pub(crate) fn fail<T>(&mut self, (violation, clue): Diagnosis) -> Verdict<T> {
         if let Some(story) = &mut self.cluster.story {
             story.clue = clue;
         }
