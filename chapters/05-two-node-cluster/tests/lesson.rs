@@ -36,6 +36,7 @@ fn settle(node: &mut Node) -> Result {
 
 #[test]
 fn a_new_node_receives_the_whole_log() {
+    lesson::covers(&["05a By hand"]);
     replication::joining::<Tested>();
 }
 
@@ -73,7 +74,7 @@ fn two_nodes_agree_when_their_messages_are_delivered_by_hand() {
 
 #[test]
 fn two_nodes_agree_when_each_has_a_thread() {
-    replication::joining::<Tested>();
+    lesson::given(replication::joining::<Tested>);
     claim("05c Waiting for several things", || {
         prints_numbers(&["threads"], &[10, 20, 30, 40], 2)
     });

@@ -42,18 +42,27 @@ fn compact(node: &mut Tested) -> Result {
     node.0.compact(node.0.raft().status().applied)
 }
 
+fn installing() {
+    snapshots::installing(compact);
+}
+
 #[test]
 fn a_snapshot_brings_the_state_and_the_voters_up_to_date() {
+    // A snapshot that is not stored breaks a rule of the loop.
+    lesson::covers(&["01 The Ready loop"]);
+    installing();
     snapshots::catching_up(compact);
 }
 
 #[test]
 fn a_snapshot_is_stored_before_the_entries_after_it() {
+    lesson::given(installing);
     snapshots::order(compact);
 }
 
 #[test]
 fn a_lost_snapshot_is_sent_again() {
+    lesson::given(installing);
     snapshots::loss(compact);
 }
 
@@ -61,12 +70,17 @@ fn a_lost_snapshot_is_sent_again() {
 fn a_snapshot_has_the_index_of_the_last_applied_entry() {
     claim("06 Make it fail", || {
         // Node 1 before node 2 joins, and both nodes at the end.
-        prints_numbers(&[], &(1..=12).collect::<Vec<_>>(), 3)
+        prints_numbers(&[], &(1..=12).collect::<Vec<_>>(), 3).inspect_err(|_| {
+            // The output is also wrong if a snapshot is not installed, or not sent again.
+            lesson::given(installing);
+            lesson::given(|| snapshots::loss(compact));
+        })
     });
 }
 
 #[test]
 fn the_claims_of_chapter_05_still_hold() {
+    lesson::covers_all_before("06");
     replication::all::<Tested>();
     channel_node::full_inboxes();
     channel_node::forwarding();

@@ -42,13 +42,13 @@ fn the_sum_wraps_around_and_survives_a_snapshot() {
 
 #[test]
 fn each_node_compacts_its_log_at_a_fixed_interval() {
-    sum::restoring();
+    lesson::given(sum::restoring);
     snapshots::pace::<Tested>();
 }
 
 #[test]
 fn a_thousand_proposals_add_up_on_both_nodes() {
-    sum::node();
+    lesson::given(sum::node);
     claim("07 Many proposals at once", || {
         prints_numbers(&["threads"], &[500_500], 2)
     });
@@ -56,7 +56,8 @@ fn a_thousand_proposals_add_up_on_both_nodes() {
 
 #[test]
 fn the_earlier_claims_still_hold() {
-    sum::node();
+    lesson::covers_all_before("07");
+    lesson::given(sum::node);
     replication::all::<Tested>();
     channel_node::full_inboxes();
     channel_node::forwarding();

@@ -37,6 +37,7 @@ const PROGRAM: Program = Program(env!("CARGO_BIN_EXE_ch10-small"));
 
 #[test]
 fn a_frame_arrives_whole_even_in_pieces() {
+    lesson::covers(&["10a Values as bytes"]);
     prerequisites();
     transport::pieces();
 }
@@ -86,14 +87,19 @@ fn after_a_timeout_the_outcome_is_unknown() {
 #[test]
 fn a_pause_starts_no_election() {
     prerequisites();
-    transport::receiving();
+    lesson::given(transport::receiving);
     clients::pauses();
 }
 
 #[test]
 fn a_join_can_be_repeated_but_no_id_or_address_is_shared() {
+    lesson::covers(&[
+        "10c Addresses in the log",
+        "10c A return address",
+        "10c Who may join",
+    ]);
     prerequisites();
-    clients::results();
+    lesson::given(clients::results);
     joining::admission();
     joining::return_addresses();
     joining::unanswered_joins(&["join", &harness::free_address()]);
@@ -102,20 +108,22 @@ fn a_join_can_be_repeated_but_no_id_or_address_is_shared() {
 #[test]
 fn an_invalid_frame_closes_only_its_connection() {
     prerequisites();
-    transport::receiving();
+    lesson::given(transport::receiving);
     hazards::invalid_frames();
 }
 
 #[test]
 fn idle_connections_cannot_lock_others_out() {
     prerequisites();
-    transport::all();
-    clients::all();
+    lesson::given(|| {
+        transport::all();
+        clients::all();
+    });
     hazards::idle_connections();
 }
 
 #[test]
-fn three_processes_keep_the_sum_when_the_first_is_killed() {
+fn three_processes_keep_the_sum_when_the_first_is_killed_and_refuse_its_return() {
     prerequisites();
     let (address, survivors) = in_memory::failover();
     hazards::amnesia();
@@ -133,6 +141,7 @@ fn three_processes_keep_the_sum_when_the_first_is_killed() {
 
 #[test]
 fn the_earlier_claims_still_hold() {
+    lesson::covers_all_before("10a");
     prerequisites();
     replication::all::<Tested>();
     snapshots::all::<Tested>();

@@ -39,6 +39,7 @@ mod transport;
 use harness::free_address;
 use hazards::member;
 use lesson::processes::Program;
+use lesson_std::power;
 use network_node::Tested;
 use persistence::Home;
 use restarting::read_back;
@@ -52,38 +53,39 @@ fn everything_that_a_node_has_promised_survives_a_power_failure() {
 
 #[test]
 fn a_node_stops_if_a_write_or_a_sync_fails() {
-    persistence::failing_disks();
+    power::stays_on(persistence::failing_disks);
 }
 
 #[test]
 fn the_sum_survives_when_all_processes_are_killed() {
-    restarting::kills();
-    leaving::coming_back();
+    power::stays_on(restarting::kills);
 }
 
 #[test]
 fn a_damaged_file_is_refused_and_left_as_it_is() {
-    restarting::files();
+    power::stays_on(restarting::files);
 }
 
 #[test]
 fn a_directory_is_neither_shared_nor_overwritten() {
-    restarting::directories();
+    power::stays_on(restarting::directories);
 }
 
 #[test]
 fn a_member_can_leave_and_come_back_but_only_with_its_data() {
-    leaving::removal();
+    power::stays_on(leaving::removal);
+    leaving::coming_back();
 }
 
 #[test]
 fn a_first_start_that_was_interrupted_can_be_completed_safely() {
-    first_starts::interrupted_starts();
-    first_starts::interrupted_joins();
+    power::stays_on(first_starts::interrupted_starts);
+    power::stays_on(first_starts::interrupted_joins);
 }
 
 #[test]
 fn the_earlier_claims_still_hold() {
+    lesson::covers_all_before("11a");
     network_node::prerequisites();
     replication::all::<Tested>();
     snapshots::all::<Tested>();

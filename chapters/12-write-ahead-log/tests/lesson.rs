@@ -56,8 +56,18 @@ use std::path::Path;
 
 const PROGRAM: Program = Program(env!("CARGO_BIN_EXE_ch12-small"));
 
-/// Tests the disk from the bottom up, without a node. Every test begins with this, because a
-/// cluster shows only that data was lost, and not which section's code has lost it.
+/// Every test begins with this, because a cluster shows only that data was lost, and not which
+/// section's code has lost it.
+fn prerequisites() {
+    lesson::given(|| power::stays_on(check_the_disk_alone));
+}
+
+/// Checks a claim that is not about syncs.
+fn claim_with_power_on(section: &'static str, check: impl FnOnce() -> Result) {
+    power::stays_on(|| claim(section, check));
+}
+
+/// Tests the disk from the bottom up, without a node.
 fn check_the_disk_alone() {
     claim("11a A file that is replaced", || {
         let home = Home::new()?;
@@ -76,7 +86,6 @@ fn check_the_disk_alone() {
         );
         Ok(())
     });
-    claim("12 A write", failing_appends);
     claim("12 A write", appends_around_a_snapshot);
 }
 
@@ -85,10 +94,6 @@ fn failing_appends() -> Result {
         let home = Home::new()?;
         let mut disk = Disk::create(home.data().as_ref(), member(1))?;
         let checkpoint = fs::read(home.file())?;
-        ensure!(
-            record::unseal(&checkpoint).is_some(),
-            "A new log should begin with a valid record."
-        );
         let (result, call) = power::with_failure(calls, || save(&mut disk, 1, 8));
         ensure!(
             fs::read(home.file())?.starts_with(&checkpoint),
@@ -106,6 +111,10 @@ fn failing_appends() -> Result {
 fn appends_around_a_snapshot() -> Result {
     let home = Home::new()?;
     let mut disk = Disk::create(home.data().as_ref(), member(1))?;
+    ensure!(
+        record::unseal(&fs::read(home.file())?).is_some(),
+        "A new log should begin with a valid record."
+    );
     for index in 1..=4 {
         if index == 3 {
             disk.storage
@@ -120,8 +129,12 @@ fn appends_around_a_snapshot() -> Result {
             "`save` does not write entry {index} to the current file."
         );
         ensure!(
+            index != 1 || file.starts_with(&before),
+            "`save` overwrites the checkpoint instead of appending to it."
+        );
+        ensure!(
             is_durable(&home)?,
-            "`save` returns before its record is synced."
+            "`save` returns before its record is synced. Does `Log::append` call `sync_data`?"
         );
         ensure!(
             index != 3 || !file.starts_with(&before),
@@ -232,8 +245,9 @@ fn files_after<const N: usize>(
 
 #[test]
 fn a_write_appends_a_record_and_a_snapshot_starts_a_new_log() {
-    check_the_disk_alone();
-    claim("12 A write", || {
+    lesson::covers(&["12 A write"]);
+    prerequisites();
+    claim_with_power_on("12 A write", || {
         let files = files_after(&mut Cluster::new(1)?, [1; 25])?;
         let new_logs = files
             .windows(2)
@@ -249,9 +263,10 @@ fn a_write_appends_a_record_and_a_snapshot_starts_a_new_log() {
 
 #[test]
 fn a_torn_write_is_dropped_and_later_writes_survive() {
-    check_the_disk_alone();
-    claim("12 What a torn write leaves behind", || {
-        let (mut cluster, log, last) = log_of_twelve()?;
+    lesson::covers(&["12 What a torn write leaves behind"]);
+    prerequisites();
+    claim_with_power_on("12 What a torn write leaves behind", || {
+        let (_, log, last) = log_of_twelve()?;
         ensure!(
             scan(&log).1 == End::Clean,
             "An intact log should end with `Clean`."
@@ -267,6 +282,12 @@ fn a_torn_write_is_dropped_and_later_writes_survive() {
                 );
             }
         }
+        Ok(())
+    });
+    // The repair of a log must be durable too, so this part relies on the syncs.
+    lesson::given(check_the_disk_alone);
+    claim("12 What a torn write leaves behind", || {
+        let (mut cluster, log, _) = log_of_twelve()?;
         let home = Home::with_file(&log[..log.len() - 9])?;
         cluster.act(1, |node| home.restart().map(|restarted| *node = restarted))?;
         cluster.elect(1)?;
@@ -277,8 +298,8 @@ fn a_torn_write_is_dropped_and_later_writes_survive() {
 
 #[test]
 fn inspect_lists_the_records_and_a_torn_write() {
-    check_the_disk_alone();
-    claim("12 Look inside", || {
+    prerequisites();
+    claim_with_power_on("12 Look inside", || {
         let [first, second, third] = files_after(&mut Cluster::new(1)?, [5, 7, 9])?;
         let home = Home::with_file(&third[..third.len() - 9])?;
         let [record, torn] = [first, second].map(|file| file.len().to_string());
@@ -288,8 +309,8 @@ fn inspect_lists_the_records_and_a_torn_write() {
 
 #[test]
 fn damage_before_the_last_record_is_refused_and_left_as_it_is() {
-    check_the_disk_alone();
-    claim("12 What a torn write leaves behind", || {
+    prerequisites();
+    claim_with_power_on("12 What a torn write leaves behind", || {
         let (_, log, last) = log_of_twelve()?;
         for place in 0..last {
             let mut changed = log.clone();
@@ -310,33 +331,37 @@ fn damage_before_the_last_record_is_refused_and_left_as_it_is() {
 
 #[test]
 fn everything_that_a_node_has_promised_survives_a_power_failure() {
+    restarting::covers_durability();
+    prerequisites();
     check_the_disk_alone();
     restarting::power_failures();
 }
 
 #[test]
 fn a_node_stops_if_a_write_or_a_sync_fails() {
-    check_the_disk_alone();
-    persistence::failing_disks();
+    prerequisites();
+    claim_with_power_on("12 A write", failing_appends);
+    power::stays_on(persistence::failing_disks);
 }
 
 #[test]
 fn the_sum_survives_when_all_processes_are_killed() {
-    check_the_disk_alone();
-    restarting::kills();
-    leaving::coming_back();
+    prerequisites();
+    power::stays_on(restarting::kills);
 }
 
 #[test]
 fn a_first_start_that_was_interrupted_can_be_completed_safely() {
-    check_the_disk_alone();
-    first_starts::interrupted_starts();
-    first_starts::interrupted_joins();
+    prerequisites();
+    power::stays_on(first_starts::interrupted_starts);
+    power::stays_on(first_starts::interrupted_joins);
 }
 
 #[test]
 fn the_earlier_claims_still_hold() {
-    check_the_disk_alone();
+    lesson::covers_all_before("11a");
+    lesson::covers(&["11a What is in the file"]);
+    lesson::given(check_the_disk_alone);
     network_node::prerequisites();
     replication::all::<Tested>();
     snapshots::all::<Tested>();
@@ -352,4 +377,5 @@ fn the_earlier_claims_still_hold() {
     restarting::files();
     restarting::directories();
     leaving::removal();
+    leaving::coming_back();
 }

@@ -297,21 +297,32 @@ pub(crate) fn contents(files: &[PathBuf]) -> Vec<Option<Vec<u8>>> {
     files.iter().map(|file| fs::read(file).ok()).collect()
 }
 
-/// Prints each claim with its outcome. Only the first failure is explained: the others often have
-/// the same cause.
+/// Prints each claim with its outcome. Only one failure is explained, because the others often have
+/// the same cause: the one that has kept a claim from being judged, or else the first.
 pub(crate) fn say_claims(tried: &[Tried<'_>], limit: Duration) {
+    let mut outcomes = tried.iter().map(|it| &it.1);
+    let obstacle = outcomes.clone().find_map(|it| match it {
+        Outcome::NotJudged { why, printed } => Some((why, printed)),
+        _ => None,
+    });
+    let cause = obstacle.and_then(|(obstacle, _)| {
+        outcomes.position(
+            |it| matches!(it, Outcome::Fails { why, .. } if section(why) == section(obstacle)),
+        )
+    });
     let mut is_explained = false;
     // Whether the output ends with an empty line.
     let mut is_apart = false;
-    for (claim, outcome) in tried {
+    for (place, (claim, outcome)) in tried.iter().enumerate() {
+        let mut says = claim.says.clone();
         let (mark, why) = match outcome {
             Outcome::Holds => ("holds", None),
             Outcome::Open(what) => ("todo ", Some(format!("not implemented yet: {what}"))),
-            Outcome::Fails { why, printed } if printed.is_empty() => ("FAILS", Some(why.clone())),
-            Outcome::Fails { why, printed } => (
-                "FAILS",
-                Some(format!("{why}\n\nYour code printed:\n{printed}")),
-            ),
+            Outcome::Fails { why, printed } => ("FAILS", Some(with_output(why, printed))),
+            Outcome::NotJudged { .. } => {
+                says += " (not judged)";
+                ("  ?  ", None)
+            }
             Outcome::TooLong => {
                 let seconds = limit.as_secs();
                 let why = format!("Stopped after {seconds} seconds. Is there an endless loop?");
@@ -321,19 +332,10 @@ pub(crate) fn say_claims(tried: &[Tried<'_>], limit: Duration) {
             Outcome::NotTried => ("  ?  ", None),
             Outcome::NotGraded(why) => ("  ?  ", Some(why.clone())),
         };
-        say!("  {mark}  {}", indented(&claim.says, 9).trim_start());
+        say!("  {mark}  {}", indented(&says, 9).trim_start());
         is_apart = false;
-        if let Some(why) = why.filter(|_| !is_explained) {
-            say!("");
-            for line in why.trim_end().lines() {
-                // Wrapping would move the bars of a time line.
-                if line.contains("-|") {
-                    say!("         {line}");
-                } else {
-                    say!("{}", indented(line, 9));
-                }
-            }
-            say!("");
+        if let Some(why) = why.filter(|_| !is_explained && cause.is_none_or(|it| it == place)) {
+            say_explanation(&why);
             is_explained = true;
             is_apart = true;
         }
@@ -341,4 +343,36 @@ pub(crate) fn say_claims(tried: &[Tried<'_>], limit: Duration) {
     if !is_apart {
         say!("");
     }
+    if cause.is_some() {
+        say!("The claims with ? can be judged once you have fixed the failure above.\n");
+    } else if let Some((why, printed)) = obstacle {
+        say!("The claims with ? can be judged once you have fixed this:");
+        say_explanation(&with_output(why, printed));
+    }
+}
+
+/// The line that names a section of the book. Unlike the rest of the explanation, it is the same
+/// in every scenario that one mistake stops.
+fn section(why: &str) -> Option<&str> {
+    why.lines().find(|line| line.starts_with("See "))
+}
+
+fn with_output(why: &str, printed: &str) -> String {
+    match printed {
+        "" => why.to_owned(),
+        _ => format!("{why}\n\nYour code printed:\n{printed}"),
+    }
+}
+
+fn say_explanation(why: &str) {
+    say!("");
+    for line in why.trim_end().lines() {
+        // Wrapping would move the bars of a time line.
+        if line.contains("-|") {
+            say!("         {line}");
+        } else {
+            say!("{}", indented(line, 9));
+        }
+    }
+    say!("");
 }

@@ -20,6 +20,9 @@ pub(crate) const LIMIT: Duration = Duration::from_secs(5);
 const TODO: &str = "not yet implemented";
 /// What `lesson::claim` prints after a check whose output has nothing to do with a later failure.
 const PASSED: &str = "check passed: ";
+/// How the message of `lesson::claim` begins if the failure belongs to another claim.
+pub(crate) const NOT_JUDGED: &str =
+    "This claim was not judged, because its test stopped earlier:\n";
 /// The maximum number of lines to show from the student's output.
 const MAX_LINES: usize = 20;
 /// A panic in one of these folders comes from a test, not from the student's code.
@@ -33,6 +36,11 @@ pub(crate) enum Outcome {
     Open(String),
     /// The test's message, and what the student's code printed before the failure.
     Fails {
+        why: String,
+        printed: String,
+    },
+    /// A failure that belongs to another claim stopped the test. The claim earns no point.
+    NotJudged {
         why: String,
         printed: String,
     },

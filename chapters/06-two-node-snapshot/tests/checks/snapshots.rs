@@ -86,6 +86,17 @@ pub(super) fn has_voters<N: Subject>(
     Ok(())
 }
 
+/// A node that receives a snapshot has its state.
+pub(crate) fn installing<N: Subject>(compact: Compact<N>) {
+    claim("06 Persist the snapshot", || {
+        let (mut cluster, snapshot) = newcomer(compact)?;
+        cluster.act(2, |node| node.step(snapshot))?;
+        cluster
+            .expect(2, 1..=30, "After receiving a snapshot")
+            .map_err(|why| format!("{why} Does `install` restore the state?").into())
+    });
+}
+
 /// A snapshot brings both the state and the voters up to date.
 pub(crate) fn catching_up<N: Subject>(compact: Compact<N>) {
     claim("06 Persist the snapshot", || {

@@ -12,9 +12,11 @@ pub(crate) fn run(seed: u64) -> Result {
 
 /// Checks the parts of a simulation, so that a mistake in one is not blamed on the whole.
 pub(crate) fn parts() {
-    crate::sum::node();
-    restarts::all::<Tested>(|node| node.0.restart());
-    checker();
+    lesson::given(|| {
+        crate::sum::node();
+        restarts::all::<Tested>(|node| node.0.restart());
+        checker();
+    });
 }
 
 /// A run depends only on the seed from the command line.

@@ -98,7 +98,7 @@ pub(crate) fn redirects() {
 
 /// A deposed leader tells its clients only what it knows.
 pub(crate) fn replaced_entries() {
-    snapshots::pace::<Tested>();
+    lesson::given(snapshots::pace::<Tested>);
     claim("10b The outcome of a proposal", || {
         let interval = snapshots::interval::<Tested>()?;
         let mut cluster = Cluster::<Tested>::new(3)?;

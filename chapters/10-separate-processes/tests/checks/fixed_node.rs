@@ -21,9 +21,11 @@ pub(crate) fn address(id: NodeId) -> SocketAddr {
 
 /// Checks what all other claims rely on, so that they do not blame their own sections.
 pub(crate) fn prerequisites() {
-    transport::format();
-    claim("10a A connection for each peer", || {
-        Cluster::<Tested>::new(2).map(drop)
+    lesson::given(|| {
+        transport::format();
+        claim("10a A connection for each peer", || {
+            Cluster::<Tested>::new(2).map(drop)
+        });
     });
 }
 

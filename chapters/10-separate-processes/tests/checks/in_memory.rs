@@ -28,8 +28,8 @@ impl Home {
 /// Three processes keep the sum when the first is killed. Returns its address, and the survivors.
 pub(crate) fn failover() -> (String, [Process; 2]) {
     // These name the cause of a mistake that the processes would show only as a timeout.
-    transport::all();
-    clients::all();
+    lesson::given(transport::all);
+    lesson::given(clients::all);
     let mut result = None;
     claim("10c Joining", || {
         let one = PROGRAM.start(&["bootstrap", &free_address()]);

@@ -43,7 +43,11 @@ pub(crate) fn message(frame: Frame) -> Option<Message> {
 
 /// Checks what all other claims rely on, so that they do not blame their own sections.
 pub(crate) fn prerequisites() {
-    transport::format();
+    lesson::given(transport::format);
+    lesson::given(addresses);
+}
+
+fn addresses() {
     claim("10c Addresses in the log", || {
         let mut cluster = Cluster::<Tested>::new(1)?;
         cluster.start(2)?;

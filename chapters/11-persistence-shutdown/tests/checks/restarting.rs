@@ -74,8 +74,18 @@ fn power_failure(node: &mut Tested) -> Result {
     Ok(())
 }
 
+/// Makes this test's claim the one that fails if a node does not save, sync or read back its data.
+pub(crate) fn covers_durability() {
+    lesson::covers(&[
+        "11a A file that is replaced",
+        "11a The disk",
+        "11b Reading the file",
+    ]);
+}
+
 /// Terms, votes, entries, snapshots and the voters survive a power failure.
 pub(crate) fn power_failures() {
+    covers_durability();
     restarts::all(power_failure);
     claim("11b Replay", || {
         let mut cluster = Cluster::<Tested>::new(3)?;
@@ -95,6 +105,7 @@ pub(crate) fn power_failures() {
         ticked?;
         cluster.run(1)
     });
+    contents();
 }
 
 /// Checks that a node refuses to start from this file, and leaves it alone.
@@ -108,7 +119,7 @@ pub(crate) fn is_refused(bytes: &[u8], what: &str) -> Result {
     Ok(())
 }
 
-/// The checksum notices any changed or missing byte, and a file may be larger than a frame.
+/// The checksum notices any changed or missing byte.
 pub(crate) fn files() {
     claim("11b Reading the file", || {
         let good = fs::read(Tested::new(1)?.home.file())?;
@@ -128,7 +139,13 @@ pub(crate) fn files() {
             record::unseal(&[0; 8]).is_none(),
             "Eight zeros pass as a record. The checksum must cover the length."
         );
+        Ok(())
+    });
+}
 
+/// A file may be larger than a frame, and keeps the node's identity.
+fn contents() {
+    claim("11b Reading the file", || {
         let mut cluster = Cluster::<Tested>::new(2)?;
         let (term, payload) = (
             cluster.status(1).hard_state.term,
@@ -158,6 +175,7 @@ pub(crate) fn files() {
         stored
             .and_then(|()| cluster.act(2, power_failure))
             .map_err(|why| format!("A log of 1.5 MiB cannot be stored. {why}"))?;
+        let good = fs::read(Tested::new(1)?.home.file())?;
         let owner = Disk::open(Home::with_file(&good)?.data().as_ref())?.member;
         ensure!(
             owner == member(1),
@@ -193,9 +211,13 @@ pub(crate) fn directories() {
 
 /// Real processes keep an acknowledged number when they are all killed.
 pub(crate) fn kills() {
+    // This stops at once for a mistake that the processes would show only after a timeout.
+    lesson::given(|| {
+        claim("11b Reading the file", || {
+            Cluster::<Tested>::new(2).map(drop)
+        });
+    });
     claim("11b Reading the file", || {
-        // This fails at once for a mistake that the processes would show only after a timeout.
-        Cluster::<Tested>::new(2)?;
         let homes = [Home::new()?, Home::new()?];
         let [first, second] = homes.each_ref().map(Home::data);
         let one = PROGRAM.start(&["bootstrap", &free_address(), &first]);

@@ -126,8 +126,9 @@ fn section(task: &TaskScore, options: &GradeOptions) -> Result<String, Failure> 
 /// One mistake often fails several claims, so only the first failure is unfolded.
 fn claims(task: &TaskScore, options: &GradeOptions) -> Result<String, Failure> {
     let mut html = String::new();
-    let failed = task.claims.iter().filter(|it| it.fails());
-    for (place, claim) in failed.enumerate() {
+    let mut failed: Vec<_> = task.claims.iter().filter(|it| it.fails()).collect();
+    failed.sort_by_key(|it| it.is_not_judged);
+    for (place, claim) in failed.into_iter().enumerate() {
         let why = claim.why.as_deref().unwrap_or_default();
         let why = match &task.rerun {
             Some(rerun) => {
@@ -136,10 +137,15 @@ fn claims(task: &TaskScore, options: &GradeOptions) -> Result<String, Failure> {
             None if task.task.starts_with(bank::NAME) => explanation::statement(why, options),
             None => explanation::verbatim(why, options),
         };
+        let verdict = if claim.is_not_judged {
+            "Not judged"
+        } else {
+            "Fails"
+        };
         let (open, claim) = (if place == 0 { " open" } else { "" }, escape(&claim.claim));
         let _ = writeln!(
             html,
-            "<details{open}><summary><b class=\"fails\">Fails:</b> {claim}</summary>\n{why}</details>"
+            "<details{open}><summary><b class=\"fails\">{verdict}:</b> {claim}</summary>\n{why}</details>"
         );
     }
     for claim in &task.claims {

@@ -39,6 +39,7 @@ fn case(task: &TaskScore, claim: &ClaimScore) -> TestCase {
         let (kind, words) = match task.state {
             _ if !claim.is_graded => (NonSuccessKind::Error, "not graded"),
             _ if claim.is_vacuous => (NonSuccessKind::Failure, "not counted"),
+            _ if claim.is_not_judged => (NonSuccessKind::Failure, "not judged"),
             State::Missing => (NonSuccessKind::Failure, "not handed in"),
             State::NotBegun => (NonSuccessKind::Failure, "not begun"),
             State::Broken => (NonSuccessKind::Failure, "does not compile"),

@@ -15,7 +15,7 @@ use super::interpreter;
 use super::known::Likeness;
 use super::search::{Answer, listed};
 use super::witness::Trial;
-use crate::claims::Outcome;
+use crate::claims::{self, Outcome};
 use crate::course::{self, Scored, Verdict};
 use crate::failure::Failure;
 use crate::stubs::{self, Stub};
@@ -128,6 +128,10 @@ impl State {
 }
 
 #[derive(Clone, Debug, Serialize)]
+#[allow(
+    clippy::struct_excessive_bools,
+    reason = "`scores.json` fixes two of them"
+)]
 pub(crate) struct ClaimScore {
     /// The test's name.
     pub(crate) test: String,
@@ -138,6 +142,9 @@ pub(crate) struct ClaimScore {
     /// Whether the test passed, but earns nothing because a stub does as well as the answer.
     #[serde(skip)]
     pub(crate) is_vacuous: bool,
+    /// Whether another failure stopped the test. Unlike a claim that is not graded, it earns nothing.
+    #[serde(skip)]
+    pub(crate) is_not_judged: bool,
     /// False if it is not known whether the claim holds.
     pub(crate) is_graded: bool,
     /// The duration of the test.
@@ -469,6 +476,7 @@ impl ClaimScore {
             claim: claim.says.clone(),
             holds: false,
             is_vacuous: false,
+            is_not_judged: false,
             is_graded: true,
             seconds: 0.0,
             why: None,
@@ -477,7 +485,7 @@ impl ClaimScore {
         }
     }
 
-    /// Whether the answer is known not to meet this claim.
+    /// Whether the answer loses the point for this claim through a mistake.
     pub(crate) fn fails(&self) -> bool {
         self.is_graded && !self.holds && !self.is_vacuous
     }
@@ -496,6 +504,7 @@ fn as_text<S: Serializer>(path: &Option<PathBuf>, to: S) -> Result<S::Ok, S::Err
 pub(super) fn judged(trial: &Trial<'_>) -> ClaimScore {
     ClaimScore {
         holds: trial.outcome == Outcome::Holds,
+        is_not_judged: matches!(trial.outcome, Outcome::NotJudged { .. }),
         is_graded: !matches!(trial.outcome, Outcome::NotGraded(_)),
         // Round to hundredths of a second: further digits would only be timing noise.
         seconds: (trial.took.as_secs_f64() * 100.0).round() / 100.0,
@@ -510,6 +519,7 @@ pub(crate) fn reason(outcome: &Outcome) -> Option<String> {
         Outcome::Holds => return None,
         Outcome::Open(what) => format!("not implemented yet: {what}"),
         Outcome::Fails { why, .. } | Outcome::Died(why) | Outcome::NotGraded(why) => why.clone(),
+        Outcome::NotJudged { why, .. } => format!("{}{why}", claims::NOT_JUDGED),
         Outcome::TooLong => "it was stopped at the time limit".to_owned(),
         Outcome::NotTried => "it was not tested".to_owned(),
     };

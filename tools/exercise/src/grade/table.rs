@@ -150,7 +150,11 @@ pub(super) fn say_misconceptions<'a>(scores: impl Iterator<Item = &'a Score>) {
         let mut counted = BTreeSet::new();
         'tasks: for task in score.tasks.iter().filter(|task| task.has_verdicts()) {
             let is_stage = task.task.starts_with("raft.");
-            for claim in task.claims.iter().filter(|it| it.fails()) {
+            for claim in task
+                .claims
+                .iter()
+                .filter(|it| it.fails() && !it.is_not_judged)
+            {
                 match claim.misconception.as_deref() {
                     Some(words) if counted.insert(words) => {
                         // The advice on one mistake varies with the run and the language.

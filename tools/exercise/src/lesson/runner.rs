@@ -348,7 +348,7 @@ impl<'a> Runner<'a> {
         limit: Duration,
         scratch: &Path,
     ) -> Result<Outcome, Failure> {
-        witness::run(program, filter, "", limit, scratch, |mut ended| {
+        let outcome = witness::run(program, filter, "", limit, scratch, |mut ended| {
             if ended.stdout.contains("\ntest result: ok. 0 passed") {
                 return Outcome::Died("no test ran".into());
             }
@@ -360,7 +360,14 @@ impl<'a> Runner<'a> {
                 Outcome::Fails { .. } if self.is_simulated() => simulation::failure(&ended),
                 outcome => outcome,
             }
-        })
+        })?;
+        if let Outcome::Fails { why, printed } = &outcome
+            && let Some(why) = why.strip_prefix(claims::NOT_JUDGED)
+        {
+            let (why, printed) = (why.to_owned(), printed.clone());
+            return Ok(Outcome::NotJudged { why, printed });
+        }
+        Ok(outcome)
     }
 }
 

@@ -89,6 +89,30 @@ fn a_check_that_does_not_apply_says_so() {
 }
 
 #[test]
+fn a_claim_that_is_not_judged_says_so_and_earns_nothing() {
+    let tiny = with_chapter("01");
+    let check = r#"#[test] fn a_sum_is_doubled() {
+        let preface = "This claim was not judged, because its test stopped earlier:";
+        assert!(crate::program::double(2) == 4, "{preface}\nTwo.\nSee the section Doubling.");
+    }"#;
+    let checks = "chapters/00-earlier/tests/checks/ten.rs";
+    tiny.write(checks, &(SHARED.replace("See", "Ten.\\nSee") + check));
+    let write = |new| tiny.write("mine/small/src/main.rs", &PROGRAM.replace("* 2", new));
+    write("* 3");
+    let said = [
+        "? a sum is doubled (not judged) FAILS ten is doubled Ten.",
+        "fixed the failure above",
+    ];
+    expect(&tiny, "test 01", 1, &said);
+
+    // No claim fails now, so nothing else would explain the mistake.
+    write("+ 10");
+    expect(&tiny, "test 01", 1, &["fixed this: Two. See the section"]);
+    expect(&tiny, "grade mine 01.program", 0, &["small 2/3"]);
+    assert_says(&tiny.read("mine/junit.xml"), &["type=\"not judged\""]);
+}
+
+#[test]
 fn each_kind_of_failure_is_explained_and_the_difference_is_offered() {
     let tiny = with_chapter("01");
     expect(&tiny, "test 01", 1, &["has no src/main.rs"]);

@@ -6,6 +6,7 @@ mod grading;
 mod lesson;
 mod marks;
 mod mine;
+mod mistakes;
 mod offline;
 mod teaching;
 mod tiny;

@@ -6,6 +6,7 @@ use std::rc::Rc;
 
 use raft_kernel::{Message, NodeId, Role, Status};
 
+use crate::failure::{Setup, watched};
 use crate::{MemoryStorage, Result, ensure, promises, violation, watch};
 
 /// More than the longest election timeout.
@@ -68,6 +69,10 @@ struct Member<N> {
 impl<N: Subject> Cluster<N> {
     /// Makes node 1 the leader, and lets the nodes up to `size` join.
     pub fn new(size: NodeId) -> Result<Self> {
+        Self::set_up(size).map_err(|why| Setup(why.to_string()).into())
+    }
+
+    fn set_up(size: NodeId) -> Result<Self> {
         let mut cluster = Cluster {
             members: BTreeMap::new(),
             in_flight: Rc::default(),
@@ -84,7 +89,8 @@ impl<N: Subject> Cluster<N> {
 
     /// Starts a node with an empty log.
     pub fn start(&mut self, id: NodeId) -> Result {
-        let node = N::new(id).map_err(|error| format!("Node {id} does not start: {error}"))?;
+        let node = watched(|| N::new(id));
+        let node = node.map_err(|error| format!("Node {id} does not start: {error}"))?;
         self.members.insert(
             id,
             Member {
@@ -126,6 +132,14 @@ impl<N: Subject> Cluster<N> {
 
     /// Does something to a node, and lets it settle. Its messages are not delivered yet.
     pub fn act<T>(&mut self, id: NodeId, action: impl FnOnce(&mut N) -> Result<T>) -> Result<T> {
+        watched(|| self.act_and_check(id, action))
+    }
+
+    fn act_and_check<T>(
+        &mut self,
+        id: NodeId,
+        action: impl FnOnce(&mut N) -> Result<T>,
+    ) -> Result<T> {
         let failed = |error| format!("Node {id} has stopped with an error: {error}");
         let member = self.members.get_mut(&id).expect("a started node");
         watch::STORAGE.set(member.storage.clone());

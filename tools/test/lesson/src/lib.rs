@@ -25,6 +25,6 @@ pub mod watch;
 
 pub use cluster::{Cluster, Probe, Subject};
 pub use engine::RawNode;
-pub use failure::{Result, claim, skip, violation};
+pub use failure::{Result, claim, covers, covers_all_before, given, skip, violation};
 pub use raft_kernel::*;
 pub use storage::MemoryStorage;

@@ -33,11 +33,15 @@ fn every_section_that_a_failure_names_is_in_the_book() {
     ]
     .concat()
     {
-        if file.extension().is_none_or(|it| it != "rs") {
+        if file.extension().is_none_or(|it| it != "rs") || file.ends_with("sections.rs") {
             continue;
         }
         let text = fs::read_to_string(file).unwrap();
-        for function in ["claim", "violation"] {
+        for call in text.split("covers(&[").skip(1) {
+            let list = call.split("])").next().unwrap();
+            named.extend(list.split('"').skip(1).step_by(2).map(str::to_owned));
+        }
+        for function in ["claim", "claim_with_power_on", "violation"] {
             for call in text.split(&format!("{function}(")).skip(1) {
                 if let Some(rest) = call.trim_start().strip_prefix('"') {
                     named.push(rest.split('"').next().unwrap().to_owned());

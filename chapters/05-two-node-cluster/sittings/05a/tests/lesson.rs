@@ -37,6 +37,7 @@ fn settle(node: &mut Node) -> Result {
 
 #[test]
 fn a_new_node_receives_the_whole_log() {
+    lesson::covers(&["05a By hand"]);
     replication::joining::<Tested>();
 }
 

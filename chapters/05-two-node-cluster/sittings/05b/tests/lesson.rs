@@ -91,7 +91,7 @@ fn a_candidate_that_times_out_first_is_elected() {
 
 #[test]
 fn only_the_nodes_in_the_group_talk_and_other_messages_are_lost() {
-    election();
+    lesson::given(election);
     claim("05b Say it in words", || {
         let mut cluster = Cluster::of_three()?;
         cluster.time_out(1)?;
@@ -121,7 +121,7 @@ fn only_the_nodes_in_the_group_talk_and_other_messages_are_lost() {
 
 #[test]
 fn a_command_is_committed_when_a_heartbeat_finds_a_follower_without_it() {
-    election();
+    lesson::given(election);
     claim("05b A follower is cut off", || {
         let mut cluster = Cluster::led_by_node_1()?;
         cluster.propose(1, 7)?;
@@ -150,6 +150,7 @@ fn pre_vote_is_on_and_forwarding_is_off() {
 
 #[test]
 fn the_claims_of_sitting_05a_still_hold() {
+    lesson::covers_all_before("05b");
     replication::all::<Tested>();
     channel_node::full_inboxes();
     claim("05a By hand", || prints_numbers(&[], &[10, 20, 30, 40], 2));

@@ -49,12 +49,14 @@ impl Tested {
 
 #[test]
 fn a_frame_arrives_whole_even_in_pieces() {
+    lesson::covers(&["10a Values as bytes"]);
     prerequisites();
     transport::pieces();
 }
 
 #[test]
 fn each_peer_has_a_connection_that_is_replaced_when_it_breaks() {
+    lesson::covers(&["10a A connection for each peer"]);
     prerequisites();
     transport::sending();
 }
@@ -68,7 +70,7 @@ fn the_event_loop_serves_every_connection_and_ticks() {
 #[test]
 fn three_processes_elect_a_leader_and_replace_it() {
     prerequisites();
-    transport::all();
+    lesson::given(transport::all);
     claim("10a A process for each node", || {
         let mut nodes = network_node::processes();
         for what in [
@@ -91,6 +93,7 @@ fn three_processes_elect_a_leader_and_replace_it() {
 
 #[test]
 fn the_earlier_claims_still_hold() {
+    lesson::covers_all_before("10a");
     prerequisites();
     replication::all::<Tested>();
     snapshots::all::<Tested>();

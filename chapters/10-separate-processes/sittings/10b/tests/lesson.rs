@@ -72,15 +72,18 @@ fn after_a_timeout_the_outcome_is_unknown() {
 #[test]
 fn a_pause_starts_no_election() {
     prerequisites();
-    transport::receiving();
+    lesson::given(transport::receiving);
     clients::pauses();
 }
 
 #[test]
 fn a_client_adds_a_number_through_any_of_three_processes() {
+    lesson::covers(&["10b Requests and responses"]);
     prerequisites();
-    transport::all();
-    clients::all();
+    lesson::given(|| {
+        transport::all();
+        clients::all();
+    });
     claim("10b A client", || {
         let (nodes, mut sum) = (network_node::processes(), 0);
         for node in &nodes {
@@ -98,6 +101,7 @@ fn a_client_adds_a_number_through_any_of_three_processes() {
 
 #[test]
 fn the_earlier_claims_still_hold() {
+    lesson::covers_all_before("10b");
     prerequisites();
     replication::all::<Tested>();
     snapshots::all::<Tested>();

@@ -43,8 +43,13 @@ fn member(id: NodeId) -> Member {
 
 #[test]
 fn a_join_can_be_repeated_but_no_id_or_address_is_shared() {
+    lesson::covers(&[
+        "10c Addresses in the log",
+        "10c A return address",
+        "10c Who may join",
+    ]);
     prerequisites();
-    clients::results();
+    lesson::given(clients::results);
     joining::admission();
     joining::amnesia(Member {
         incarnation: 8,
@@ -62,6 +67,7 @@ fn three_processes_keep_the_sum_when_the_first_is_killed() {
 
 #[test]
 fn the_earlier_claims_still_hold() {
+    lesson::covers_all_before("10c");
     prerequisites();
     replication::all::<Tested>();
     snapshots::all::<Tested>();

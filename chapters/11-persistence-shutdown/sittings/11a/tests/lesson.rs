@@ -116,11 +116,12 @@ fn a_promise_is_durable_before_it_is_sent() {
 
 #[test]
 fn a_node_stops_if_a_write_or_a_sync_fails() {
-    persistence::failing_disks();
+    power::stays_on(persistence::failing_disks);
 }
 
 #[test]
 fn the_earlier_claims_still_hold() {
+    lesson::covers_all_before("11a");
     network_node::prerequisites();
     replication::all::<Tested>();
     snapshots::all::<Tested>();

@@ -35,6 +35,7 @@ mod transport;
 use harness::free_address;
 use hazards::member;
 use lesson::processes::Program;
+use lesson_std::power;
 use network_node::Tested;
 use persistence::Home;
 use restarting::read_back;
@@ -48,21 +49,22 @@ fn everything_that_a_node_has_promised_survives_a_power_failure() {
 
 #[test]
 fn the_sum_survives_when_all_processes_are_killed() {
-    restarting::kills();
+    power::stays_on(restarting::kills);
 }
 
 #[test]
 fn a_damaged_file_is_refused_and_left_as_it_is() {
-    restarting::files();
+    power::stays_on(restarting::files);
 }
 
 #[test]
 fn a_directory_is_neither_shared_nor_overwritten() {
-    restarting::directories();
+    power::stays_on(restarting::directories);
 }
 
 #[test]
 fn the_earlier_claims_still_hold() {
+    lesson::covers_all_before("11a");
     network_node::prerequisites();
     replication::all::<Tested>();
     snapshots::all::<Tested>();

@@ -38,6 +38,7 @@ use harness::free_address;
 use hazards::member;
 use lesson::processes::Program;
 use lesson::{Message, claim, ensure};
+use lesson_std::power;
 use lesson_tokio::Unchanged;
 use network_node::Tested;
 use network_node::address;
@@ -51,12 +52,16 @@ const PROGRAM: Program = Program(env!("CARGO_BIN_EXE_ch11c-small"));
 
 #[test]
 fn a_first_start_that_was_interrupted_can_be_completed_safely() {
-    first_starts::interrupted_starts();
-    first_starts::interrupted_joins();
+    power::stays_on(first_starts::interrupted_starts);
+    power::stays_on(first_starts::interrupted_joins);
 }
 
 #[test]
 fn a_node_names_its_cluster_and_ignores_any_other() {
+    power::stays_on(cluster_ids);
+}
+
+fn cluster_ids() {
     claim("11c Which cluster?", || {
         serve("A node does not answer `Status`.", async |node| {
             lesson_tokio::keep(&[Unchanged::Timeouts]);
@@ -92,6 +97,7 @@ fn a_node_names_its_cluster_and_ignores_any_other() {
 
 #[test]
 fn the_earlier_claims_still_hold() {
+    lesson::covers_all_before("11c");
     network_node::prerequisites();
     replication::all::<Tested>();
     snapshots::all::<Tested>();

@@ -24,13 +24,36 @@ thread_local! {
     static DISK: RefCell<Disk> = RefCell::default();
     static CALLS_UNTIL_FAILURE: Cell<Option<usize>> = Cell::default();
     static FAILED_CALL: Cell<Option<&'static str>> = Cell::default();
+    static CAN_FAIL: Cell<bool> = const { Cell::new(true) };
 }
 
 /// The contents of a directory's files, by their names.
 pub type Files = BTreeMap<PathBuf, Vec<u8>>;
 
+/// Runs checks that are not about syncs. As after a kill, whatever was written counts as durable.
+pub fn stays_on(checks: impl FnOnce()) {
+    let outer = CAN_FAIL.replace(false);
+    checks();
+    CAN_FAIL.set(outer);
+}
+
+fn written(directory: &Path) -> Result<Files> {
+    let mut files = Files::new();
+    for entry in fs::read_dir(directory)? {
+        let entry = entry?;
+        // Windows does not let us read the lock file, which is empty.
+        let has_bytes = fs::metadata(entry.path()).is_ok_and(|it| it.is_file() && it.len() > 0);
+        let bytes = has_bytes.then(|| fs::read(entry.path())).transpose()?;
+        files.insert(entry.file_name().into(), bytes.unwrap_or_default());
+    }
+    Ok(files)
+}
+
 /// Returns what a power failure would leave of a directory.
 pub fn durable(directory: &Path) -> Result<Files> {
+    if !CAN_FAIL.get() {
+        return written(directory);
+    }
     let directory = directory.canonicalize()?;
     DISK.with_borrow(|disk| {
         // Windows cannot sync a directory.
@@ -127,7 +150,7 @@ pub(crate) fn rename(from: &Path, to: &Path) -> Result<()> {
     let (id, from) = (identify(from)?, from.canonicalize()?);
     DISK.with_borrow_mut(|disk| {
         if fs::read(&from)? != disk.durable_bytes[id] || disk.durable_bytes[id].is_empty() {
-            not_atomic("renames a file before it has written and synced it");
+            not_atomic("renames a file before it has written it and called `sync_all`");
         }
         fs::rename(&from, to)?;
         disk.names.remove(&from);
@@ -151,9 +174,12 @@ pub(crate) fn remove(path: &Path) -> Result<()> {
     fs::remove_file(path)
 }
 
-fn not_atomic(action: &str) -> ! {
+fn not_atomic(action: &str) {
+    if !CAN_FAIL.get() {
+        return;
+    }
     let why = format!(
         "The node {action}. A power failure can then leave neither the old contents nor the new."
     );
-    violation("11a A file that is replaced", why)
+    violation("11a A file that is replaced", why);
 }
