@@ -5,7 +5,7 @@
 extern crate lesson as raft_kernel;
 
 #[allow(dead_code, unreachable_pub)]
-#[path = "../src/main.rs"]
+#[path = "checks/program.rs"]
 mod program;
 
 // A call such as `replication::…` leads to one of these files, which has its scenario.

@@ -36,7 +36,7 @@ fn a_newcomer_gets_the_state_without_the_entries() -> Result<()> {
 }
 
 #[test]
-fn a_lost_snapshot_is_sent_again() -> Result<()> {
+fn a_newcomer_survives_the_loss_of_its_first_snapshot() -> Result<()> {
     let mut cluster = node_2_is_added()?;
     while let Some(message) = cluster.next_message()? {
         if message.body.name() == "InstallSnapshot" {

@@ -5,7 +5,7 @@
 extern crate lesson as raft_kernel;
 
 #[allow(dead_code, unreachable_pub)]
-#[path = "../src/main.rs"]
+#[path = "checks/program.rs"]
 mod program;
 
 // A call such as `replication::…` leads to one of these files, which has its scenario.
@@ -45,7 +45,7 @@ fn a_restarted_node_remembers_its_term_and_its_vote() {
 
 #[test]
 fn a_restarted_node_rebuilds_its_state_from_its_snapshot_and_its_log() {
-    sum::node();
+    lesson::given(sum::node);
     restarts::replay::<Tested>(|node| node.0.restart());
 }
 
@@ -78,6 +78,7 @@ fn the_checker_notices_two_votes_two_leaders_and_two_sums() {
 
 #[test]
 fn the_earlier_claims_still_hold() {
+    lesson::covers_all_before("08");
     sum::node();
     replication::all::<Tested>();
     channel_node::full_inboxes();

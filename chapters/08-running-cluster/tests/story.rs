@@ -51,3 +51,22 @@ fn the_checker_notices_two_leaders() -> Result<()> {
     assert_eq!(complaint.to_string(), "term 2 has two leaders");
     Ok(())
 }
+
+#[test]
+fn the_program_draws_a_run_on_one_screen() {
+    let program = lesson::processes::Program(env!("CARGO_BIN_EXE_ch08-small"));
+    let (code, output) = program.run(&[]);
+    println!("{output}");
+    assert_eq!(code, 0);
+    assert!(output.lines().count() <= 24);
+    assert!(output.lines().all(|line| line.len() <= 80));
+    let rows = output.lines().filter(|line| line.contains("..x"));
+    assert_eq!(rows.count(), 3, "each node crashes");
+
+    let (_, help) = program.run(&["--help"]);
+    assert!(
+        ["threads", "search", "seed"]
+            .iter()
+            .all(|it| help.contains(it))
+    );
+}

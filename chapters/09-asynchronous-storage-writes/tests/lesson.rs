@@ -5,7 +5,7 @@
 extern crate lesson as raft_kernel;
 
 #[allow(dead_code, unreachable_pub)]
-#[path = "../src/main.rs"]
+#[path = "checks/program.rs"]
 mod program;
 
 // A call such as `replication::…` leads to one of these files, which has its scenario.
@@ -63,7 +63,7 @@ fn settle(node: &mut Node) -> Result {
 fn node() {
     sum::adding();
     sum::restoring();
-    write_order();
+    lesson::given(write_order);
     claim("09 Handling the results", || {
         replication::joining::<Tested>();
         replication::promises::<Tested>();
@@ -103,6 +103,7 @@ fn reporting() {
 
 #[test]
 fn a_leader_sends_at_once_but_a_follower_answers_only_after_its_write() {
+    lesson::covers(&["05a Make it fail"]);
     reporting();
     claim("09 What must wait, and for what", || {
         let mut cluster = Cluster::<Tested>::new(2)?;
@@ -138,7 +139,7 @@ fn writes_are_persisted_in_the_order_of_the_queue() {
 }
 
 fn write_order() {
-    reporting();
+    lesson::given(reporting);
     claim("09 Handling the results", || {
         let mut cluster = Cluster::<Tested>::new(1)?;
         let node = cluster.node(1);
@@ -163,7 +164,7 @@ fn the_followers_commit_while_the_disk_of_the_leader_is_stalled() {
 }
 
 fn stalled_leader() {
-    write_order();
+    lesson::given(write_order);
     claim("09 The leader's disk is busy", || {
         let mut cluster = program::cluster::Cluster::new(3)?;
         cluster.bootstrap()?;
@@ -190,8 +191,8 @@ fn stalled_leader() {
 
 #[test]
 fn the_simulation_stalls_disks_and_a_crash_loses_their_writes() {
-    node();
-    stalled_leader();
+    lesson::given(node);
+    lesson::given(stalled_leader);
     simulated::parts();
     claim("09 Make it fail", || {
         let mut cluster = Cluster::<Tested>::new(1)?;
@@ -212,7 +213,7 @@ fn the_simulation_stalls_disks_and_a_crash_loses_their_writes() {
 
 #[test]
 fn a_thousand_proposals_add_up_with_a_thread_for_each_disk() {
-    node();
+    lesson::given(node);
     claim("09 A thread for the disk", || {
         prints_numbers(&["threads"], &[500_500], 2)
     });
@@ -220,11 +221,12 @@ fn a_thousand_proposals_add_up_with_a_thread_for_each_disk() {
 
 #[test]
 fn the_earlier_claims_still_hold() {
+    lesson::covers_all_before("09");
     node();
     replication::all::<Tested>();
     channel_node::full_inboxes();
     channel_node::forwarding();
-    stalled_leader();
+    lesson::given(stalled_leader);
     simulated::parts();
     simulated::seeds();
     simulation::faults(simulated::run);

@@ -14,6 +14,7 @@ use tracing_subscriber::filter::LevelFilter;
 
 /// A replicated calculator with an HTTP interface.
 #[derive(Parser)]
+#[command(arg_required_else_help = true)]
 struct Options {
     /// Where the node keeps its log and its snapshots
     directory: PathBuf,

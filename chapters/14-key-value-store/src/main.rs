@@ -14,7 +14,7 @@ use tracing_subscriber::filter::LevelFilter;
 
 /// A replicated key-value store. Reads commands from standard input.
 #[derive(Parser)]
-#[command(after_help = shell::HELP)]
+#[command(arg_required_else_help = true, after_help = shell::HELP)]
 struct Options {
     /// Where the node keeps its log and its snapshots
     directory: PathBuf,

@@ -6,5 +6,9 @@
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 fn main() -> std::process::ExitCode {
+    if std::env::args_os().len() == 1 {
+        eprintln!("This is one member of raft-kv. In another terminal, try `etcdctl put a 1`.");
+        eprintln!("Ctrl-C stops it, and `--help` lists the commands for operators.");
+    }
     raft_kv::cli::main()
 }

@@ -12,6 +12,7 @@ use super::{Result, inspect, start};
 
 /// A replicated sum. Exit codes: 0 done, 1 failed, 2 wrong arguments, 3 outcome unknown.
 #[derive(Parser)]
+#[command(after_help = "`cargo test` runs this program in a simulation, with power failures.")]
 enum Command {
     #[command(flatten)]
     Start(start::Start),

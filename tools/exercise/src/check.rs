@@ -80,7 +80,7 @@ impl Workspace {
         if self.root.join(bank::PAGE).is_file() {
             bank::list();
         }
-        say!("\n{done} of {all} done.");
+        say!("\n{done} of {all} done. A chapter's tasks are listed from easy to hard.");
         let tasks = self.chapters.iter().flat_map(Chapter::tasks_by_level);
         match self.next(tasks.chain(&self.course))? {
             Some(task) => say!("Next: cargo exercise check {}", task.id()),

@@ -28,6 +28,8 @@ const LESSON: &str = "tests/lesson.rs";
 const CHECKS: &str = "checks";
 /// Declares the checks that run only under a name such as `06-stories`.
 const VERB_CHECKS: &str = "mod verbs;";
+/// Lists the modules of our own program. A reader's may differ, so their `main.rs` replaces it.
+const PROGRAM_WITHOUT_STORIES: &str = "checks/program.rs";
 /// The folder with the adapted sources.
 pub(super) const ADAPTED: &str = "adapted-src";
 /// Later errors of the compiler often follow from the first ones.
@@ -208,6 +210,7 @@ impl<'a> Runner<'a> {
             return Ok(simulation::with_tests(program, &self.book));
         }
         let lesson = text::read(&self.book.folder.join(LESSON))?;
+        let lesson = lesson.replace(PROGRAM_WITHOUT_STORIES, "../src/main.rs");
         let mut files = program.files.clone();
         for name in program.files.keys() {
             let Ok(inside) = name.strip_prefix("src") else {

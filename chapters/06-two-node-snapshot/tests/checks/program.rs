@@ -1,0 +1,22 @@
+//! The program without its stories, which run in `tests/story.rs`.
+//! `cargo exercise test` puts the reader's `main.rs` in place of this file.
+
+#[path = "../../src"]
+mod src {
+    pub mod by_hand;
+    pub mod cluster;
+    pub mod draw;
+    pub mod live;
+    pub mod node;
+    pub mod peers;
+    pub mod script;
+    pub mod show;
+    pub mod state;
+    pub mod threads;
+    pub mod verbs;
+    pub mod words;
+
+    pub use lesson::Result;
+}
+
+pub use src::*;
