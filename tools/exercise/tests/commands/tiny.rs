@@ -20,7 +20,7 @@ pub(crate) const RIGHT: &str = "//! Mine.\npub fn times(number: u32) -> u32 { nu
 /// A wrong answer.
 pub(crate) const WRONG: &str = "//! Mine.\npub fn times(number: u32) -> u32 { number }\n";
 
-const STARTER: &str = r#"//! Write: the number, @n times.
+const STARTER: &str = r#"//! @Kind: the number, @n times.
 
 /// The number, @n times.
 pub fn times(number: u32) -> u32 {
@@ -104,6 +104,7 @@ impl Tiny {
                 let text = text.replace("@number", &number.to_string());
                 let text = text.replace("@name", name).replace("@level", level);
                 text.replace("@kind", kind)
+                    .replace("@Kind", &(kind[..1].to_uppercase() + &kind[1..]))
                     .replace("@n", &(number + 1).to_string())
             };
             let task_folder = format!("exercises/01-tiny/tasks/{name}");
