@@ -32,8 +32,9 @@
 //!
 //! A state machine can add its own files. The format of each file is documented in the module that
 //! writes it. After a crash, a torn last write is detected and dropped. This is safe, because it
-//! was never acknowledged. Any other damage stops the node with an error that names the file and
-//! the offset, and nothing is changed.
+//! was never acknowledged. Other damage stops the node with an error that names the file and the
+//! offset, and nothing is changed. The exception is a disk that returns zeros for the last writes of
+//! the log: these look as if they had never happened.
 //!
 //! To examine the files of a stopped node, use `wal::read_stopped` and `offline::state`. They also
 //! show what can be recovered from a damaged log. If the state machine has its own files, use

@@ -74,6 +74,8 @@ pub enum Damage {
     Frame,
     /// A frame is intact, but does not continue the log.
     Unexpected,
+    /// The file is the last one, but has the length of a segment that another one follows.
+    NoSuccessor,
 }
 
 impl fmt::Display for Damage {
@@ -88,6 +90,9 @@ impl fmt::Display for Damage {
             Damage::Truncated => f.write_str("the file is truncated"),
             Damage::Frame => f.write_str("damaged data from a completed write"),
             Damage::Unexpected => f.write_str("valid data that does not continue the log"),
+            Damage::NoSuccessor => {
+                f.write_str("the next segment is missing, or this file is truncated")
+            }
         }
     }
 }

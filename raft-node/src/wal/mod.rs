@@ -3,8 +3,10 @@
 //! It guarantees:
 //!
 //! - Once [`Wal::sync`] has returned, the entries survive a power failure.
-//! - A prefix of the appended entries survives a crash. A torn last write is dropped; any other
-//!   damage is an error that names the file and the offset, and nothing is changed.
+//! - A prefix of the appended entries survives a crash. A torn last write is dropped. Damage that
+//!   looks different is an error that names the file and the offset, and nothing is changed. But
+//!   zeros in place of the last frames look like writes that never happened, even if they were
+//!   synced: telling the two apart would take a second sync for each write.
 //! - The cost of an append does not depend on the length of the log, and the settings limit the
 //!   memory for entries.
 //!
@@ -349,10 +351,15 @@ impl<D: Directory> Wal<D> {
             length: segment::HEADER as u64 + length,
         };
         let next = self.create_fitting_segment(&header)?;
-        let sealed = std::mem::replace(&mut self.segment, next);
-        // Free the unused space. Nothing depends on the truncation, so it need not be durable.
-        let _ = sealed.file.set_length(sealed.end);
-        Ok(())
+        let Segment {
+            number,
+            file,
+            length,
+            end,
+            ..
+        } = std::mem::replace(&mut self.segment, next);
+        seal(&file, segment::sealed_length(end, length))
+            .map_err(|error| failed(&self.directory, "seal", number, error))
     }
 
     fn positions(&self) -> RwLockReadGuard<'_, Positions> {
@@ -364,6 +371,14 @@ impl<D: Directory> Wal<D> {
 /// consistent, and poisoning can be ignored.
 fn lock(shared: &RwLock<Positions>) -> RwLockWriteGuard<'_, Positions> {
     shared.write().unwrap_or_else(PoisonError::into_inner)
+}
+
+/// Durably gives a segment the [length](segment::sealed_length) that shows it has a successor.
+fn seal(file: &impl DataFile, length: u64) -> io::Result<()> {
+    if file.length()? != length {
+        file.set_length(length)?;
+    }
+    file.sync()
 }
 
 fn create_segment<D: Directory>(

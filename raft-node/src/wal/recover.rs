@@ -12,7 +12,7 @@ use super::error::{Damage, LogError};
 use super::frame::Builder;
 use super::positions::{Place, Positions};
 use super::scan::{self, Chain, End, Found, Frames};
-use super::{Segment, Wal, WalSettings, create_segment, failed, lock, segment};
+use super::{Segment, Wal, WalSettings, create_segment, failed, lock, seal, segment};
 use crate::disk::{self, DataFile, Directory};
 
 /// The numbers of the segments in a directory, in order.
@@ -82,8 +82,13 @@ pub(super) fn open<D: Directory>(directory: D, settings: WalSettings) -> Result<
     };
     let mut reading = Reading::new(settings);
     let mut end = End::Clean;
-    for number in &numbers {
-        end = reading.read(&directory, *number, *number == last)?;
+    let mut sealed = Vec::new();
+    for number in numbers {
+        end = reading.read(&directory, number, number == last)?;
+        if number != last {
+            let length = segment::sealed_length(reading.end, reading.header.length);
+            sealed.push((number, length));
+        }
     }
     disk::discard(&directory, segment::UNFINISHED);
     disk::reserve::release_for_start(&directory);
@@ -101,6 +106,12 @@ pub(super) fn open<D: Directory>(directory: D, settings: WalSettings) -> Result<
     };
     let file = write_back();
     let file = file.map_err(|error| failed(&directory, "sync", last, error))?;
+    // A crash may have come between creating a segment and sealing the one before it.
+    for (number, length) in sealed {
+        let file = directory.open(&segment::name(number));
+        file.and_then(|file| seal(&file, length))
+            .map_err(|error| failed(&directory, "seal", number, error))?;
+    }
     let segment = Segment {
         number: last,
         file,
@@ -270,8 +281,11 @@ impl Reading {
             Some(end) if self.end == end => Ok(End::Clean),
             Some(end) if length < end => found(length, Damage::Truncated),
             Some(_) => found(self.end, Damage::Frame),
-            // The last segment must have its full length, because the log truncates a segment only
+            // The last segment must have its full length, because the log seals a segment only
             // after it has created the next one.
+            None if length == segment::sealed_length(self.end, header.length) => {
+                found(self.end, Damage::NoSuccessor)
+            }
             None if length < header.length => found(length, Damage::Truncated),
             None if is_leftover => found(segment::HEADER as u64, Damage::Unexpected),
             None => frames.end(),

@@ -2,7 +2,8 @@
 //!
 //! A crash can tear the last write: some of its sectors are on disk, while the others still contain
 //! the zeros that a new file is filled with. Such a write was never acknowledged, so it is dropped.
-//! Any other unreadable data is damage, and is never dropped. Two facts distinguish the two cases:
+//! Other unreadable data is damage, and is refused, unless it consists of zeros at the very end of
+//! the log. Two facts distinguish the two cases:
 //!
 //! - A frame is written only after the previous one is durable. So if a valid frame follows the
 //!   unreadable one, the data is damaged.

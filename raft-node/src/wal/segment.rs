@@ -20,12 +20,14 @@
 //!
 //! A segment is created under a temporary name, synced, and then renamed. So every segment has a
 //! complete header, even after a power failure, and the last segment has the full length that it
-//! was created with. When a new segment is created, the previous one is truncated to the end of its
-//! frames.
+//! was created with. Before a frame is written to a new segment, the previous one is *sealed*: it
+//! durably gets [another length](sealed_length). So a log whose last segment is sealed has lost
+//! its end.
 
 use raft_kernel::EntryId;
 
 use super::SECTOR;
+use super::frame::ALIGNMENT;
 
 /// The size of the header in bytes. It fills a sector, so that frames begin in the next one.
 pub(super) const HEADER: usize = SECTOR;
@@ -42,6 +44,16 @@ const SUFFIX: &str = ".log";
 
 /// The temporary name of a segment that is being created.
 pub(super) const UNFINISHED: &str = "segment.tmp";
+
+/// The length of a sealed segment that was created with `length` bytes, and whose frames end at
+/// `end`. This frees the unused space. If there is none, the file grows by a few zeros instead.
+pub(super) fn sealed_length(end: u64, length: u64) -> u64 {
+    if end < length {
+        end
+    } else {
+        end + ALIGNMENT as u64
+    }
+}
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct Header {

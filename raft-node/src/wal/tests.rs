@@ -192,19 +192,63 @@ fn the_error_names_a_missing_segment() {
         missing.contains(&names[1]) && missing.contains("missing"),
         "{missing}"
     );
+}
 
-    // A missing last segment is detected because the segment before it is shorter than its header
-    // says. A segment is truncated only after its successor has been created.
-    let copy = directory.after_crash(Fate::Kept);
-    let last = names.last().expect("the log has files");
-    copy.remove(last).expect("the file exists");
-    assert!(matches!(
-        open(&copy),
-        Err(LogError::Damaged {
-            damage: Damage::Truncated,
-            ..
-        })
-    ));
+/// A log whose first segment has `spare` unused bytes. The next write needs a new segment.
+fn nearly_full(spare: u64) -> SimulatedDirectory {
+    let with_entry_of = |bytes| {
+        let directory = SimulatedDirectory::new();
+        let mut log = open(&directory).expect("a new log is created");
+        log.append(&[entry(1, 1, bytes)]).expect("it is next");
+        log.sync().expect("the disk works");
+        let is_wanted = log.segment.number == 1 && log.segment.end + spare == log.segment.length;
+        is_wanted.then_some(directory)
+    };
+    let mut sizes = 0..usize::try_from(SMALL.segment_bytes).expect("a small segment");
+    sizes.find_map(with_entry_of).expect("one size fits")
+}
+
+fn add_entry(log: &mut Wal<SimulatedDirectory>) -> Result<(), LogError> {
+    log.append(&[entry(log.reader().last_index() + 1, 1, 100)])?;
+    log.sync()
+}
+
+#[test]
+fn a_missing_last_segment_is_noticed_after_a_crash_at_any_step_of_starting_it() {
+    for spare in [0, 8] {
+        for steps in 0.. {
+            let directory = nearly_full(spare);
+            let mut log = open(&directory).expect("the log is intact");
+            directory.fail_after(steps);
+            let is_done = add_entry(&mut log).is_ok();
+            for fate in [|| Fate::Kept, || Fate::Lost] {
+                let mut directory = directory.after_crash(fate());
+                if !is_done {
+                    let mut log = open(&directory).expect("a crash is no damage");
+                    add_entry(&mut log).expect("the disk works");
+                    directory = directory.after_crash(Fate::Lost);
+                }
+                let names = directory.names().expect("listing works");
+                let last = names.iter().rfind(|it| segment::number(it).is_some());
+                let last = last.expect("the log has files");
+                directory.remove(last).expect("the file exists");
+                let error = open(&directory).err().map(|it| it.to_string());
+                assert!(
+                    error.is_some_and(|it| it.contains("the next segment is missing")),
+                    "{spare} spare bytes, a crash after {steps} steps"
+                );
+            }
+            if is_done {
+                break;
+            }
+        }
+    }
+}
+
+#[test]
+fn a_last_segment_may_be_exactly_full() {
+    let log = open(&nearly_full(0).after_crash(Fate::Lost)).expect("the log is intact");
+    assert_eq!(log.reader().last_index(), 1);
 }
 
 #[test]
