@@ -156,7 +156,10 @@ impl File {
             Ok(file)
         };
         // Whatever keeps the file from opening quickly, only a full check can say if it is damage.
-        let quick = SavedChecksums::read(at).and_then(|saved| open(Some(saved)).ok());
+        // Without that check, the database panics if the file has lost pages that are in use.
+        let length = fs::metadata(at)?.len();
+        let saved = SavedChecksums::read(at).filter(|saved| saved.fit_into(length));
+        let quick = saved.and_then(|saved| open(Some(saved)).ok());
         quick.map_or_else(|| open(None), Ok)
     }
 

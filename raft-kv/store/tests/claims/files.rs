@@ -207,6 +207,36 @@ fn a_damaged_file_never_causes_a_panic() {
 }
 
 #[test]
+fn a_file_that_is_truncated_after_a_kill_is_reported_as_damaged() {
+    let directory = tempfile::tempdir().expect("a temporary directory");
+    let files = ["store.redb", "store.redb.checksums"].map(|name| directory.path().join(name));
+    let mut store = Store::open(directory.path()).expect("the store opens");
+    space::put(&mut store, 100, 100, 1000);
+    drop(store);
+    // A kill leaves the files as they are while the store is open.
+    let store = Store::open(directory.path()).expect("the store opens");
+    let [file, checksums] = files
+        .clone()
+        .map(|it| fs::read(it).expect("the file exists"));
+    let expected = count(&store);
+    drop(store);
+    let mut refusals = 0;
+    for length in (4096..file.len()).step_by(4096).rev().step_by(7) {
+        fs::write(&files[0], &file[..length]).expect("the file is written");
+        fs::write(&files[1], &checksums).expect("the file is written");
+        match Store::open(directory.path()) {
+            // The end may be unused.
+            Ok(store) => assert_eq!(count(&store), expected),
+            Err(error) => {
+                assert!(error.to_string().contains("restore a backup"), "{error}");
+                refusals += 1;
+            }
+        }
+    }
+    assert!(refusals > 0);
+}
+
+#[test]
 fn damage_to_a_closed_store_is_found_when_it_is_read_and_then_by_the_next_start() {
     let directory = tempfile::tempdir().expect("a temporary directory");
     let files = ["store.redb", "store.redb.checksums"].map(|name| directory.path().join(name));

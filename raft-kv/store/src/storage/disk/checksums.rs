@@ -68,6 +68,14 @@ fn block_at(offset: u64) -> usize {
     usize::try_from(offset / BLOCK as u64).unwrap_or(usize::MAX)
 }
 
+impl SavedChecksums {
+    /// Whether a file of `length` bytes has every block that these checksums know.
+    pub(crate) fn fit_into(&self, length: u64) -> bool {
+        let mut beyond = self.checksums.iter().skip(block_at(length));
+        beyond.all(|checksum| *checksum == UNKNOWN)
+    }
+}
+
 impl Checksums {
     fn get(&self, block: usize) -> u32 {
         self.all.get(block).copied().unwrap_or(UNKNOWN)
@@ -198,7 +206,10 @@ impl Checked {
 
     pub(super) fn resize(&self, length: u64) -> io::Result<()> {
         self.storage.set_len(length)?;
-        lock(&self.checksums).all.truncate(block_at(length));
+        let mut checksums = lock(&self.checksums);
+        checksums.all.truncate(block_at(length));
+        checksums.changed.insert(block_at(length) / CHUNK);
+        drop(checksums);
         let is_left = |(offset, size): &(u64, usize)| offset + *size as u64 <= length;
         lock(&self.unsynced).pages.retain(is_left);
         Ok(())
