@@ -4,6 +4,7 @@ use std::io;
 use std::path::PathBuf;
 
 use super::etcd::FileError;
+use super::names::NameError;
 
 /// Why a set of options is refused. The text includes the remedy.
 #[derive(Debug, thiserror::Error)]
@@ -48,6 +49,8 @@ pub enum OptionsError {
     SharedAddress(String, String, String),
     #[error("--initial-cluster does not list this member, whose --name is {0}")]
     NotListed(String),
+    #[error(transparent)]
+    Name(#[from] NameError),
     #[error("--initial-cluster lists no other member to join")]
     NobodyToJoin,
     #[error("cannot resolve {0}: {1}")]

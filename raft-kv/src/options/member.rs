@@ -12,7 +12,7 @@ use raft_node::address::is_wildcard;
 use raft_node::store::layout::{IDENTITY, TOKEN};
 
 use super::values::{Endpoint, Retention, Url, by_kind, named_url, with_both_schemes};
-use super::{OptionsError, TlsOptions};
+use super::{OptionsError, TlsOptions, names};
 use crate::address::{self, port};
 use crate::tls::{PeerAddresses, Port};
 
@@ -475,6 +475,18 @@ impl MemberOptions {
         let listed = members
             .remove(name)
             .ok_or_else(|| OptionsError::NotListed(name.to_owned()))?;
+        // A member that joins creates no cluster, and `member add` allows namesakes.
+        if self.initial_cluster_state == ClusterState::New && !has_data(&settings.directory) {
+            let list = self.initial_cluster.iter();
+            let list = list.map(|(name, url)| (name.clone(), url.address.clone()));
+            let listen = self.listen_peer_urls.iter().map(|url| url.address.clone());
+            names::check(
+                name,
+                &Vec::from_iter(list),
+                advertised,
+                &Vec::from_iter(listen),
+            )?;
+        }
         // The other members expect this one at the first address in the list.
         let other = advertised.first().filter(|_| !advertised.contains(&listed));
         let own = other.cloned().unwrap_or(listed);

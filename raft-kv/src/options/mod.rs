@@ -11,6 +11,7 @@ pub mod etcd;
 mod maintenance;
 mod member;
 mod monitoring;
+pub(crate) mod names;
 mod tls;
 mod values;
 

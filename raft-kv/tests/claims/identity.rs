@@ -181,6 +181,31 @@ async fn the_member_that_the_others_joined_starts_no_second_cluster() {
 }
 
 #[tokio::test]
+async fn hosts_with_one_name_neither_create_nor_restore_a_cluster() {
+    let sandbox = Sandbox::new();
+    take_backup(&sandbox).await;
+    let mut members = NAMES.map(|name| sandbox.plain(name, ""));
+    let [a, b, c] = members.each_ref().map(|it| it.peer.clone());
+    let all_alike = format!("--initial-cluster a=http://{a},a=http://{b},a=http://{c}");
+    let swapped = format!("--initial-cluster a=http://{b},b=http://{a},c=http://{c}");
+    let refusals = [
+        (&all_alike, "under this member's --name `a`"),
+        (&swapped, "under the name `b`, but its --name is `a`"),
+    ];
+    let options = members[0].options.clone();
+    for (list, refusal) in refusals {
+        members[0].options = format!("{options} {list}");
+        members[0].spawn();
+        assert_eq!(members[0].exited().await.code(), Some(2));
+        members[0].logged(refusal).await;
+    }
+
+    let restore = format!("restore backup --name a --initial-advertise-peer-urls http://{a}");
+    let error = sandbox.run(&format!("{restore} {all_alike}")).unwrap_err();
+    assert!(error.contains(refusals[0].1), "{error}");
+}
+
+#[tokio::test]
 async fn a_majority_without_the_first_member_creates_the_cluster() {
     let sandbox = Sandbox::new();
     let mut members = sandbox.listed("");

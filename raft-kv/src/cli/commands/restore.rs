@@ -9,6 +9,7 @@ use raft_kv_server::backup::{HashCheck, InitialCluster, Origin};
 use raft_node::address::{AddressError, host_and_port};
 
 use crate::backup::{self, CLUSTER_BUMP, CUT_OFF, Report, RestoreOptions};
+use crate::options::names::{self, NameError};
 
 #[derive(Debug, clap::Args)]
 pub(in crate::cli) struct BackupFile {
@@ -81,6 +82,8 @@ pub(in crate::cli) enum UsageError {
          for `{0}`"
     )]
     OtherAddress(String, String),
+    #[error(transparent)]
+    Name(#[from] NameError),
 }
 
 /// A name and a peer address, or `None` for the gap after an extra comma.
@@ -161,6 +164,7 @@ impl RestoreArgs {
                 return Err(UsageError::OtherAddress(self.name.clone(), address.clone()));
             }
         }
+        names::check(&self.name, listed, &self.initial_advertise_peer_urls, &[])?;
         Ok((!is_alone).then_some(cluster))
     }
 
