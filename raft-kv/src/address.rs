@@ -74,7 +74,7 @@ pub(crate) fn leads_to(address: &str, listen: &[String]) -> bool {
     })
 }
 
-fn resolve(address: &str) -> impl Iterator<Item = SocketAddr> {
+pub(crate) fn resolve(address: &str) -> impl Iterator<Item = SocketAddr> {
     address.to_socket_addrs().into_iter().flatten()
 }
 

@@ -5,7 +5,9 @@
 
 use std::collections::BTreeSet;
 
-use crate::address::leads_to;
+use raft_node::address::is_wildcard;
+
+use crate::address::{leads_to, resolve};
 
 /// Why a list does not describe the member that creates a cluster with it.
 #[derive(Debug, thiserror::Error)]
@@ -27,7 +29,8 @@ pub enum NameError {
     #[error(
         "--initial-cluster lists {address} under this member's --name `{name}`, but that is not \
          one of its peer addresses. Give each member its own name, in --name and in that list. If \
-         the address does belong to this member, add it to --initial-advertise-peer-urls"
+         the address does belong to this member, add it to --initial-advertise-peer-urls, but \
+         never add another host's"
     )]
     SharedName {
         /// The value of `--name`.
@@ -44,21 +47,29 @@ pub(crate) fn check(
     advertised: &[String],
     listen: &[String],
 ) -> Result<(), NameError> {
-    let own = [advertised, listen].concat();
+    let mut own = [advertised, listen].concat();
+    // A wildcard stands for whatever this machine can bind, which on some is every address.
+    if !advertised.iter().all(|it| is_wildcard(it)) {
+        own.retain(|it| !is_wildcard(it));
+    }
     // A lookup can be slow or fail, so it only settles what the text leaves open.
     let is_own = |address: &String| own.contains(address) || leads_to(address, &own);
     let (named, others): (Vec<_>, Vec<_>) = list.iter().partition(|it| it.0 == name);
     let named: BTreeSet<&String> = named.into_iter().map(|it| &it.1).collect();
 
-    // The list may spell each advertised address differently, so only additional ones count.
-    if named.len() > advertised.len().max(1)
-        && let Some(&address) = named.iter().find(|it| !is_own(it))
-    {
+    // A list that has none of the advertised addresses may spell each of them differently.
+    let is_respelled =
+        named.len() <= advertised.len().max(1) && !advertised.iter().any(|it| named.contains(it));
+    if !is_respelled && let Some(&address) = named.iter().find(|it| !is_own(it)) {
         let (name, address) = (name.to_owned(), address.clone());
         return Err(NameError::SharedName { name, address });
     }
     // Without these options, the member takes its address from the list.
     if own.is_empty() || named.iter().any(|it| is_own(it)) {
+        return Ok(());
+    }
+    // Only a wildcard is left to go by, and the member's own name may resolve a moment later.
+    if own.iter().all(|it| is_wildcard(it)) && named.iter().any(|it| resolve(it).next().is_none()) {
         return Ok(());
     }
     match others.into_iter().find(|it| is_own(&it.1)) {
@@ -96,6 +107,9 @@ mod tests {
         assert_eq!(verdict(all_alike, "", "h2:1"), "shared with 203.0.113.1:1");
         assert_eq!(verdict(all_alike, "h9:1", ""), "shared with 203.0.113.1:1");
         assert_eq!(verdict("a=l:1 a=l:2", "l:1", ""), "shared with 127.0.0.1:2");
+        let shared = "shared with 127.0.0.1:1";
+        assert_eq!(verdict("a=h1:1 a=l:1", "h1:1 h1:2", ""), shared);
+        assert_eq!(verdict("a=h1:1 a=l:1", "h1:1", "0.0.0.0:1"), shared);
         assert_eq!(verdict("a=h1:1 b=h2:1", "h2:1", ""), "is b");
         assert_eq!(verdict("a=h1:1 b=h2:1", "", "h2:1"), "is b");
         assert_eq!(verdict("a=h1:1 b=l:1", "", "0.0.0.0:1"), "is b");
@@ -108,7 +122,10 @@ mod tests {
             ("a=h1:1 a=h1:2 b=h2:1", "h1:1", "h1:1 h1:2"),
             ("a=h1:1 a=h1:1 b=h2:1", "h1:1", ""),
             ("a=l:1 a=l:2 b=h2:1", "", ""),
-            ("a=h1:1 a=l:1 b=h2:1", "h1:1", "0.0.0.0:1"),
+            ("a=h1:1 a=l:1 b=h2:1", "h1:1 l:1", "0.0.0.0:1"),
+            // The member's own entry does not resolve. Without a port, it needs no lookup to fail.
+            ("a=not-yet b=l:1", "h1:1", "0.0.0.0:1"),
+            ("a=not-yet b=l:1", "", "0.0.0.0:1"),
             // Behind a router that translates addresses.
             ("a=h1:1 b=h2:1", "h9:1", "0.0.0.0:1"),
             ("a=h1:1 a=h1:2 b=h2:1", "h9:1 h9:2", ""),
