@@ -38,7 +38,7 @@ fn run() -> Result<()> {
     node.settle()?;
     println!("{}", node.state());
 
-    println!("Node 2 is one of three voters.");
+    println!("Engine, storage and state now form a `Node`. Node 2 is one of three voters.");
     let mut other = Node::new(2)?;
     other.bootstrap(&[1, 2, 3])?;
     for _ in 0..40 {

@@ -18,6 +18,7 @@ pub fn run() -> Result<()> {
     cluster.node(1)?.add_voter(3)?;
     cluster.deliver_all()?;
 
+    println!("\nWrites are now asynchronous, so a node keeps working while its disk is busy.");
     println!("Propose 100 while the leader's disk is stalled.");
     cluster.stalled = vec![1];
     cluster.node(1)?.propose(&100_u64.to_le_bytes())?;

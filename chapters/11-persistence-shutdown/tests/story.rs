@@ -55,7 +55,7 @@ fn a_restarted_node_has_its_sum_and_its_term() -> Result<()> {
 }
 
 #[test]
-fn a_damaged_file_is_refused_and_left_as_it_is() -> Result<()> {
+fn a_node_does_not_start_from_a_damaged_file() -> Result<()> {
     let data = tempdir()?;
     let directory = data.path().join("one");
     drop(add_5_and_7(&directory)?);

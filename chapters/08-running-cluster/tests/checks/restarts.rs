@@ -63,7 +63,8 @@ pub(crate) fn replay<N: Subject>(restart: Restart<N>) {
             }
             crash(&mut cluster, 1, restart)?;
             crash(&mut cluster, 2, restart)?;
-            cluster.elect(1)?;
+            let hint = "Both nodes have restarted. Do they restore the state from their snapshots?";
+            cluster.elect(1).map_err(|why| format!("{why} {hint}"))?;
             for id in [1, 2] {
                 cluster.expect(id, 1..=number, "After both nodes have restarted")?;
             }

@@ -230,6 +230,8 @@ pub(crate) fn kills() {
             "--via",
             &one.address,
         ]);
+        // This is enough for a snapshot, so the restart needs both that and the log.
+        (1..=10).for_each(|number| PROGRAM.add(&one, number));
         let sum = PROGRAM.sum_after(&two, 5);
         drop([two, one]);
 
