@@ -479,12 +479,12 @@ impl MemberOptions {
         if self.initial_cluster_state == ClusterState::New && !has_data(&settings.directory) {
             let list = self.initial_cluster.iter();
             let list = list.map(|(name, url)| (name.clone(), url.address.clone()));
-            let listen = self.listen_peer_urls.iter().map(|url| url.address.clone());
+            let bound = self.listen_peer_urls.iter().map(|url| url.address.clone());
             names::check(
                 name,
                 &Vec::from_iter(list),
                 advertised,
-                &Vec::from_iter(listen),
+                &Vec::from_iter(bound),
             )?;
         }
         // The other members expect this one at the first address in the list.

@@ -73,9 +73,9 @@ pub(crate) fn check(
         return Ok(());
     }
     match others.into_iter().find(|it| is_own(&it.1)) {
-        Some((listed, address)) => Err(NameError::OtherName {
+        Some((other, address)) => Err(NameError::OtherName {
             name: name.to_owned(),
-            listed: listed.clone(),
+            listed: other.clone(),
             address: address.clone(),
         }),
         None => Ok(()),
