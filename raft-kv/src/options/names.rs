@@ -60,7 +60,13 @@ pub(crate) fn check(
     // A list that has none of the advertised addresses may spell each of them differently.
     let is_respelled =
         named.len() <= advertised.len().max(1) && !advertised.iter().any(|it| named.contains(it));
-    if !is_respelled && let Some(&address) = named.iter().find(|it| !is_own(it)) {
+    // Several ports of one host prove nothing as long as that host is not recognised.
+    let hosts = named.iter().map(|it| it.rsplit_once(':').map(|it| it.0));
+    let is_one_host = advertised.is_empty() && BTreeSet::from_iter(hosts).len() == 1;
+    if !is_respelled
+        && (!is_one_host || named.iter().any(|it| is_own(it)))
+        && let Some(&address) = named.iter().find(|it| !is_own(it))
+    {
         let (name, address) = (name.to_owned(), address.clone());
         return Err(NameError::SharedName { name, address });
     }
@@ -122,6 +128,7 @@ mod tests {
             ("a=h1:1 a=h1:2 b=h2:1", "h1:1", "h1:1 h1:2"),
             ("a=h1:1 a=h1:1 b=h2:1", "h1:1", ""),
             ("a=l:1 a=l:2 b=h2:1", "", ""),
+            ("a=h1:1 a=h1:2 b=h2:1", "", ""),
             ("a=h1:1 a=l:1 b=h2:1", "h1:1 l:1", "0.0.0.0:1"),
             // The member's own entry does not resolve. Without a port, it needs no lookup to fail.
             ("a=not-yet b=l:1", "h1:1", "0.0.0.0:1"),
