@@ -21,6 +21,9 @@ fn main() {
 }
 
 fn run() -> Result<()> {
+    if std::env::args().len() > 1 {
+        return Err("expected no argument".into());
+    }
     let storage = MemoryStorage::new();
     let config = Config {
         seed: 7,

@@ -156,7 +156,7 @@ impl File {
             Ok(file)
         };
         // Whatever keeps the file from opening quickly, only a full check can say if it is damage.
-        // Without that check, the database panics if the file has lost pages that are in use.
+        // A truncated file needs the full check too, because the quick way would panic.
         let length = fs::metadata(at)?.len();
         let saved = SavedChecksums::read(at).filter(|saved| saved.fit_into(length));
         let quick = saved.and_then(|saved| open(Some(saved)).ok());

@@ -22,6 +22,9 @@ fn main() {
 }
 
 fn run() -> Result<()> {
+    if std::env::args().len() > 1 {
+        return Err("expected no argument".into());
+    }
     let mut cluster = Cluster::new(2)?;
     cluster.bootstrap()?;
     for number in [10, 20, 30] {
