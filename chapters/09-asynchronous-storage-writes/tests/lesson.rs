@@ -220,6 +220,14 @@ fn a_thousand_proposals_add_up_with_a_thread_for_each_disk() {
 }
 
 #[test]
+fn on_threads_too_a_promise_waits_for_its_write() {
+    lesson::given(node);
+    claim("09 A thread for the disk", || {
+        lesson::threads::keep_their_promises(program::threads::demo)
+    });
+}
+
+#[test]
 fn the_earlier_claims_still_hold() {
     lesson::covers_all_before("09");
     node();

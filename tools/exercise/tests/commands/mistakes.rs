@@ -20,6 +20,11 @@ const NO_SYNC: &str = "The node renames a file before it has written it and call
 /// Tests the book's program with `old` replaced by `new`. Exactly one claim must fail.
 #[track_caller]
 fn expect(chapter: &str, file: &str, (old, new): (&str, &str), pieces: &[&str]) {
+    expect_after(chapter, &[(file, old, new)], pieces);
+}
+
+#[track_caller]
+fn expect_after(chapter: &str, edits: &[(&str, &str, &str)], pieces: &[&str]) {
     static ONE_AT_A_TIME: Mutex<()> = Mutex::new(());
     let _guard = ONE_AT_A_TIME.lock().unwrap_or_else(PoisonError::into_inner);
     let folder = tempfile::tempdir().unwrap();
@@ -29,10 +34,12 @@ fn expect(chapter: &str, file: &str, (old, new): (&str, &str), pieces: &[&str]) 
     );
     let sources = Sources::finished(Path::new(ROOT), ours).unwrap();
     sources.write(&own).unwrap();
-    let file = own.join("src").join(file);
-    let code = fs::read_to_string(&file).unwrap();
-    assert_eq!(code.matches(old).count(), 1, "`{old}` in {chapter}");
-    fs::write(file, code.replace(old, new)).unwrap();
+    for (file, old, new) in edits {
+        let file = own.join("src").join(file);
+        let code = fs::read_to_string(&file).unwrap();
+        assert_eq!(code.matches(old).count(), 1, "`{old}` in {chapter}");
+        fs::write(file, code.replace(old, new)).unwrap();
+    }
 
     let mut command = Command::new(env!("CARGO_BIN_EXE_exercise-tool"));
     command.args(["--root", ROOT, "test", chapter]).arg(own);
@@ -84,4 +91,20 @@ fn a_claim_that_another_mistake_stops_is_not_judged() {
         "? idle connections cannot lock others out (not judged)",
     ];
     expect("10", "node.rs", ("term == entry.term", "term > 0"), &said);
+}
+
+#[test]
+#[ignore = "compiles and runs the chapters' programs"]
+fn a_thread_that_sends_before_its_disk_has_written_fails() {
+    let store = "to_disk.send(write)?;";
+    let send_first = format!("for it in write.messages() {{ node.send(it.clone()) }} {store}");
+    let edits = [
+        ("node.rs", "fn send(", "pub fn send("),
+        ("threads.rs", store, &send_first),
+    ];
+    let said = [
+        "FAILS on threads too a promise waits for its write",
+        "Only `written` may send the messages of a write.",
+    ];
+    expect_after("09", &edits, &said);
 }

@@ -9,6 +9,7 @@ use raft_kernel::{
 };
 
 use crate::recording::{BROKEN, Event, Recorder};
+use crate::threads::Witness;
 use crate::{violation, watch};
 
 /// A [`raft_kernel::RawNode`] that watches the loop.
@@ -23,6 +24,7 @@ pub struct RawNode<S> {
     /// The ticks since an asynchronous write has last finished.
     ticks_without_write: u32,
     recorder: Option<Recorder>,
+    witness: Option<Witness>,
 }
 
 #[derive(Debug)]
@@ -58,6 +60,7 @@ impl<S: Storage> RawNode<S> {
             offers: AtomicU32::new(0),
             ticks_without_write: 0,
             recorder: Recorder::attach(config.id),
+            witness: Witness::attach(config.id),
         })
     }
 
@@ -104,6 +107,9 @@ impl<S: Storage> RawNode<S> {
     pub fn step(&mut self, message: Message) -> Result<(), Error> {
         if watch::NEXT_STEP_FAILS.take() {
             return Err(BROKEN);
+        }
+        if let Some(witness) = &self.witness {
+            witness.hears(&message);
         }
         if let Some(recorder) = &self.recorder
             && !recorder.step(&message)?

@@ -21,6 +21,7 @@ pub mod processes;
 mod promises;
 pub mod recording;
 mod storage;
+pub mod threads;
 pub mod watch;
 
 pub use cluster::{Cluster, Probe, Subject};
