@@ -62,7 +62,7 @@ pub struct TlsOptions {
     #[arg(long, env = "ETCD_CLIENT_CERT_AUTH", switch = false)]
     client_cert_auth: bool,
 
-    /// Refuse new connections from clients whose certificates are in this revocation list, in the
+    /// Refuse and disconnect clients whose certificates are in this revocation list, in the
     /// DER or PEM format. The file is read again every second
     #[arg(long, value_name = "FILE", env = "ETCD_CLIENT_CRL_FILE")]
     client_crl_file: Option<PathBuf>,
@@ -116,7 +116,7 @@ pub struct TlsOptions {
     #[arg(long, env = "ETCD_PEER_CLIENT_CERT_AUTH", switch = false)]
     peer_client_cert_auth: bool,
 
-    /// Refuse new connections with members whose certificates are in this revocation list
+    /// Refuse and disconnect members whose certificates are in this revocation list
     #[arg(long, value_name = "FILE", env = "ETCD_PEER_CRL_FILE")]
     peer_crl_file: Option<PathBuf>,
 

@@ -234,6 +234,24 @@ impl Credentials {
         self.current.borrow().expiry
     }
 
+    /// Returns a future that ends once `chain` is revoked, if the port has a revocation list.
+    pub(super) fn revocation(
+        &self,
+        chain: &[CertificateDer<'static>],
+    ) -> Option<impl Future<Output = ()> + use<>> {
+        let has_list = self.current.borrow().screen.has_revocation_list();
+        let (mut current, chain) = has_list.then(|| (self.current.clone(), chain.to_vec()))?;
+        Some(async move {
+            if current
+                .wait_for(|it| it.screen.revokes(&chain))
+                .await
+                .is_err()
+            {
+                std::future::pending::<()>().await;
+            }
+        })
+    }
+
     pub(super) fn current(&self) -> Loaded {
         self.current.borrow().clone()
     }

@@ -19,7 +19,7 @@
 //! list the allowed names in a [`Policy`]. If you have no authority, [`Authority`] creates one.
 //!
 //! The files are read again every second, so a renewal needs no restart. Established connections
-//! stay open, even if their certificates expire or are revoked.
+//! stay open when their certificates expire, and end when those are [revoked](Policy::revocation_list).
 //!
 //! To protect a port for your own clients too, open [`Credentials`] for [`Port::Client`], and pass
 //! each connection to [`Tls::admit`].
@@ -35,11 +35,13 @@ mod identity;
 mod pem;
 mod policy;
 mod refusals;
+mod revocable;
 mod self_signed;
 mod transport;
 mod trust;
 mod verifier;
 
+pub use self::revocable::Revocable;
 pub use authority::{Authority, AuthorityError, valid_for};
 pub use credentials::{Credentials, CredentialsError, Files, Port, provider};
 pub use policy::{Policy, SystemStore, Version};

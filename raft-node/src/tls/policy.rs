@@ -15,6 +15,7 @@ use tokio_rustls::rustls::version::{TLS12, TLS13};
 use tokio_rustls::rustls::{SupportedCipherSuite, SupportedProtocolVersion};
 use x509_parser::{parse_x509_certificate, parse_x509_crl};
 
+use super::revocable::REVOKED;
 use super::{pem, provider};
 
 /// The maximum size of a revocation list in the DER format, in bytes.
@@ -127,14 +128,22 @@ impl Screen {
         Ok(Screen { policy, revoked })
     }
 
-    /// Says why the owner of `chain` is not admitted.
-    pub(super) fn check(&self, chain: &[CertificateDer<'_>]) -> Result<(), &'static str> {
+    pub(super) fn has_revocation_list(&self) -> bool {
+        self.policy.revocation_list.is_some()
+    }
+
+    pub(super) fn revokes(&self, chain: &[CertificateDer<'_>]) -> bool {
         let is_revoked = |certificate: &CertificateDer<'_>| {
             let parsed = parse_x509_certificate(certificate).ok();
             parsed.is_none_or(|(_, it)| self.revoked.contains(&it.serial.to_bytes_be()))
         };
-        if !self.revoked.is_empty() && chain.iter().any(is_revoked) {
-            return Err("the certificate is revoked");
+        !self.revoked.is_empty() && chain.iter().any(is_revoked)
+    }
+
+    /// Says why the owner of `chain` is not admitted.
+    pub(super) fn check(&self, chain: &[CertificateDer<'_>]) -> Result<(), &'static str> {
+        if self.revokes(chain) {
+            return Err(REVOKED);
         }
         let (names, hosts) = (&self.policy.common_names, &self.policy.hosts);
         let has_name = |own| common_name(own).is_some_and(|name| names.contains(&name));

@@ -13,6 +13,7 @@ use tokio_rustls::{TlsAcceptor, TlsConnector, TlsStream, server};
 use super::credentials::{Credentials, CredentialsError, Files, Port, host, server_name};
 use super::policy::common_name;
 use super::refusals::{Refusals, explain};
+use super::revocable::{REVOKED, Revocable};
 use super::trust::{Side, is_for};
 use crate::transport::{Tcp, Transport};
 
@@ -114,10 +115,11 @@ impl<T> Tls<T> {
     /// # Errors
     /// A refusal has the kind [`InvalidData`](io::ErrorKind::InvalidData), and gives its cause. A
     /// handshake times out after 5 seconds by default.
-    pub async fn admit<S>(&self, stream: S, from: &str) -> io::Result<TlsStream<S>>
+    pub async fn admit<S>(&self, stream: S, from: &str) -> io::Result<TlsStream<Revocable<S>>>
     where
         S: AsyncRead + AsyncWrite + Unpin,
     {
+        let stream = Revocable::new(stream);
         let result = timeout(self.handshake_timeout, handshake(&self.credentials, stream)).await?;
         // Load balancers connect and hang up all the time. That does not count as a refusal.
         if let Err(error) = &result
@@ -127,7 +129,26 @@ impl<T> Tls<T> {
             let port = self.credentials.port().name();
             tracing::warn!(port, %from, "refused a connection: {error}");
         }
-        result.map(TlsStream::Server)
+        result.map(|stream| self.until_revoked(TlsStream::Server(stream), from))
+    }
+
+    /// Only a revocation ends a connection. If expiry or a change of the authority did, a late
+    /// renewal or a half-copied file would cause an outage.
+    fn until_revoked<S>(
+        &self,
+        mut stream: TlsStream<Revocable<S>>,
+        with: &str,
+    ) -> TlsStream<Revocable<S>> {
+        let (below, session) = stream.get_mut();
+        let chain = session.peer_certificates();
+        if let Some(revocation) = chain.and_then(|it| self.credentials.revocation(it)) {
+            let (port, with) = (self.credentials.port().name(), with.to_owned());
+            below.end_after(async move {
+                revocation.await;
+                tracing::warn!(port, %with, "closed a connection: {REVOKED}");
+            });
+        }
+        stream
     }
 
     fn evict(&self, handshake: &AbortHandle) {
@@ -192,13 +213,13 @@ fn not_connected(error: io::Error) -> io::Error {
 /// A port, and its connections that are still in their handshakes.
 pub struct Listener<T: Transport = Tcp> {
     inner: T::Listener,
-    handshakes: JoinSet<io::Result<(TlsStream<T::Stream>, String)>>,
+    handshakes: JoinSet<io::Result<(<Tls<T> as Transport>::Stream, String)>>,
     /// The most recent handshakes, oldest first.
     recent: VecDeque<AbortHandle>,
 }
 
 impl<T: Transport> Transport for Tls<T> {
-    type Stream = TlsStream<T::Stream>;
+    type Stream = TlsStream<Revocable<T::Stream>>;
     type Listener = Listener<T>;
 
     async fn listen(&self, address: &str) -> io::Result<(Listener<T>, String)> {
@@ -241,15 +262,16 @@ impl<T: Transport> Transport for Tls<T> {
     }
 
     async fn connect(&self, address: &str) -> io::Result<Self::Stream> {
-        let stream = self.inner.connect(address).await?;
+        let stream = Revocable::new(self.inner.connect(address).await?);
         let name = server_name(address).map_err(refusal)?;
         let current = self.credentials.current();
         let connecting = TlsConnector::from(current.client).connect(name, stream);
         let stream = connecting.await.map_err(not_connected)?;
-        if *self.credentials.port() != Port::Client {
-            let chain = stream.get_ref().1.peer_certificates().unwrap_or_default();
-            current.screen.check(chain).map_err(refusal)?;
+        if *self.credentials.port() == Port::Client {
+            return Ok(TlsStream::Client(stream));
         }
-        Ok(TlsStream::Client(stream))
+        let chain = stream.get_ref().1.peer_certificates().unwrap_or_default();
+        current.screen.check(chain).map_err(refusal)?;
+        Ok(self.until_revoked(TlsStream::Client(stream), address))
     }
 }
