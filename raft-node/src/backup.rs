@@ -16,10 +16,10 @@
 //! 5. Wait until [`joined`](Node::joined) has returned on every node. Until then, the cluster
 //!    depends on its first members.
 //!
-//! The new cluster has its own id, so the old members cannot mix with it. Indexes, terms, the time
-//! and the cluster's version continue from the backup or the survivor. Whatever came later is
-//! forgotten, including the keys of [`Once`](crate::once::Once). Clients may have seen higher
-//! indexes and terms, so reset anything that uses those as fencing tokens.
+//! The new cluster has its own id, so the old members cannot mix with it. The time and the cluster's
+//! version continue from the backup or the survivor. Whatever came later is forgotten, including
+//! the keys of [`Once`](crate::once::Once). Indexes continue at the Unix time in microseconds, and
+//! terms in milliseconds. So if the machine's clock is right, they stay valid as fencing tokens.
 //!
 //! # Format
 //!
@@ -34,6 +34,7 @@ use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::io::{self, BufReader, BufWriter, Read, Seek, Write};
 use std::path::{Path, PathBuf};
+use std::time::UNIX_EPOCH;
 
 use raft_kernel::{ConfState, EntryId, Index, NodeId};
 
@@ -225,20 +226,27 @@ fn create<M: Machine>(
         node: 1,
         incarnation,
     };
+    // Clients may have seen later entries. No cluster averages one of them in each microsecond.
+    let now = UNIX_EPOCH.elapsed().unwrap_or_default();
+    let micros = u64::try_from(now.as_micros()).unwrap_or_default();
+    let first = EntryId {
+        index: last.index.max(micros),
+        term: last.term.max(micros / 1000),
+    };
     let data = Data::<M> {
         stable: Stable {
             identity,
-            term: last.term,
+            term: first.term,
             vote: None,
         },
         state: None,
         entries: Vec::new(),
-        commit: last.index,
+        commit: first.index,
     };
     import::write_with(&files, data, |snapshots| {
-        let mut to = snapshots.create(last.index, last.term, &ConfState::of_voters([1]))?;
+        let mut to = snapshots.create(first.index, first.term, &ConfState::of_voters([1]))?;
         state(&mut to).map_err(StoreError::new)?;
-        to.finish().map(|_| last)
+        to.finish().map(|_| first)
     })?;
     Ok(last.index)
 }

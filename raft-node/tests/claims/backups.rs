@@ -16,6 +16,7 @@ async fn a_backup_becomes_a_new_cluster_that_others_can_join() {
     let file = files.path().join("backup");
     let index = one.backup(&file).await.unwrap();
     one.propose(8).await.unwrap();
+    let seen = one.status().await.unwrap();
     let failed = one.backup(files.path().join("missing/backup")).await;
     assert!(matches!(failed, Err(BackupError::Write(..))));
     assert_eq!(files.path().read_dir().unwrap().count(), 1);
@@ -31,6 +32,8 @@ async fn a_backup_becomes_a_new_cluster_that_others_can_join() {
     );
     let new = site.node("new").patience(LONG).start().await.unwrap();
     assert_ne!(new.cluster(), one.cluster());
+    let now = new.status().await.unwrap();
+    assert!(now.first > seen.last && now.term > seen.term + 1, "{now:?}");
     let two = site
         .node("two")
         .patience(LONG)
