@@ -33,8 +33,6 @@
 //!    snapshot. That heals the node unless the snapshot already has the wrong state. A node that
 //!    knows of a divergence takes no snapshot when it stops, but it still takes the
 //!    [periodic ones](crate::Builder::snapshots), and one when the cluster's version rises.
-//!    A restart forgets the divergence until the next comparison, so kill a node that has restarted,
-//!    instead of stopping it.
 //! 2. **If a majority has the right state, replace the others,** one at a time. Make sure that a
 //!    member of that majority [leads](crate::Node::lead), because the leader sends its state. Stop
 //!    the wrong node, move its directory aside, and start it with [`join`](crate::Builder::join), but
@@ -82,6 +80,7 @@ use raft_kernel::{Index, NodeId};
 use serde::{Deserialize, Serialize};
 
 use crate::digest::Digest;
+use crate::store::evidence::Differing;
 
 /// What a node does about diverging states. See
 /// [`Builder::on_divergence`](crate::Builder::on_divergence).
@@ -100,7 +99,8 @@ pub enum OnDivergence {
     /// state, commands and linearizable reads on this node fail with
     /// [`Reason::Diverged`](crate::Reason::Diverged). Calls that wait for such a read, such as
     /// [`wait_for`](crate::Node::wait_for), keep waiting. The node still votes, and allows stale
-    /// reads, backups and changes of the membership.
+    /// reads, backups and changes of the membership. After a restart, it refuses until a
+    /// comparison finds that it agrees.
     #[default]
     Refuse,
 }
@@ -191,7 +191,7 @@ fn is_half_of(count: usize, voters: &[NodeId]) -> bool {
     count > 0 && 2 * count >= voters.len()
 }
 
-/// What a node has learned from comparisons since it started.
+/// What a node has learned from comparisons.
 #[derive(Debug, Default)]
 pub(crate) struct Findings {
     /// The last entry at which each member took part in a comparison without a difference.
@@ -199,15 +199,39 @@ pub(crate) struct Findings {
     /// The members that differed from this node when they were last compared with it. The latest
     /// comparison alone would not do, because it leaves out a member that is down or slow.
     differing: BTreeSet<NodeId>,
+    /// The divergence that was found since the start. A restart may have healed an earlier one.
     pub(crate) divergence: Option<Divergence>,
+    /// The description of the divergence from before the start.
+    earlier: Option<String>,
 }
 
 impl Findings {
-    /// The divergence, if at least half of the voters are known to differ from this node.
-    pub(crate) fn outvoted(&self, voters: &[NodeId]) -> Option<&Divergence> {
-        let divergence = self.divergence.as_ref()?;
+    /// Continues with what [`differing`](Findings::differing) returned before a restart.
+    pub(crate) fn resume((differing, description): Differing) -> Self {
+        Findings {
+            differing,
+            earlier: Some(description),
+            ..Findings::default()
+        }
+    }
+
+    /// The members that differ from this node, if there are any.
+    pub(crate) fn differing(&self) -> Option<Differing> {
+        Some((self.differing.clone(), self.description()?))
+    }
+
+    /// Describes the divergence, if at least half of the voters are known to differ from this node.
+    pub(crate) fn outvoted(&self, voters: &[NodeId]) -> Option<String> {
         let against = voters.iter().filter(|it| self.differing.contains(it));
-        is_half_of(against.count(), voters).then_some(divergence)
+        is_half_of(against.count(), voters).then(|| self.description())?
+    }
+
+    fn description(&self) -> Option<String> {
+        if self.differing.is_empty() {
+            return None;
+        }
+        let current = self.divergence.as_ref().map(Divergence::to_string);
+        current.or_else(|| self.earlier.clone())
     }
 
     /// Notes who differs from this node, whose id is `own`.
@@ -224,6 +248,7 @@ impl Findings {
     /// Forgets former members, and a divergence that does not divide the remaining ones.
     pub(crate) fn retain(&mut self, is_member: impl Fn(&NodeId) -> bool) {
         self.agreed.retain(|id, _| is_member(id));
+        self.differing.retain(&is_member);
         let remains = |group: &&Vec<NodeId>| group.iter().any(&is_member);
         self.divergence
             .take_if(|known| known.groups.iter().filter(remains).count() < 2);

@@ -147,6 +147,7 @@ pub fn remove<D: Directory>(directory: &D) -> Result<(), StoreError> {
     PeerFile::initial_members(directory.clone()).remove()?;
     Ballots::remove(directory)?;
     crate::store::token::replace(directory, None)?;
+    crate::store::evidence::remove(directory)?;
     // Remove the file `vote` last, in case the removal is interrupted: a node that has this file
     // but no log refuses to start.
     StableFile::remove(directory)

@@ -64,6 +64,8 @@ pub struct Reach {
     pub last: EntryId,
     /// The last entry that the node has recorded as committed.
     pub commit: Index,
+    /// Whether the node is the only voter, so that no other node can have a longer log.
+    pub is_sole_voter: bool,
 }
 
 /// Calls `read` with the newest state of a stopped node, including the entries that are not known
@@ -180,6 +182,10 @@ fn recover_and_read<M: Machine, T>(
     let reach = Reach {
         last: replica.applied(),
         commit: start.hard_state.commit,
+        is_sole_voter: {
+            let conf = replica.conf_state();
+            conf.voters == [saved.identity.node] && conf.voters_outgoing.is_empty()
+        },
     };
     Ok(read(replica, reach))
 }

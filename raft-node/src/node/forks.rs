@@ -75,11 +75,12 @@ impl<M: Machine, L: LogReader, N: SnapshotStore, T: Transport> Driver<M, L, N, T
         match step {
             Compare::Begin(to) => {
                 // Ask about a known contradiction, which the ends of the logs may not show.
-                let own = self.core.stamp(self.forks.index(peer));
+                let own = self.core.stamp_with_opening(self.forks.index(peer));
                 let _ = to.send(self.with_role(own));
             }
             Compare::Answer(theirs, to) => {
                 let found = self.judge(peer, &theirs);
+                let found = found.or(self.core.other_opening(&theirs));
                 let own = self.core.stamp_in_reply(&theirs);
                 let _ = to.send(Reply::Stamp(self.with_role(own), found));
                 if let Some(index) = found {
@@ -90,8 +91,10 @@ impl<M: Machine, L: LogReader, N: SnapshotStore, T: Transport> Driver<M, L, N, T
                 let found = found.or_else(|| self.judge(peer, &theirs));
                 let _ = to.send(found.is_some());
                 if let Some(index) = found {
-                    self.cut_off(peer, index, &theirs);
-                } else if self.forks.by_peer.remove(&peer).is_some() {
+                    return self.cut_off(peer, index, &theirs);
+                }
+                self.core.note_commit(peer, &theirs);
+                if self.forks.by_peer.remove(&peer).is_some() {
                     // A restore on every host gives the same id to another directory.
                     tracing::info!("the log of node {peer} no longer differs from this node's");
                     self.publish_forks();
@@ -115,6 +118,7 @@ impl<M: Machine, L: LogReader, N: SnapshotStore, T: Transport> Driver<M, L, N, T
 
     /// Stops talking to a peer whose log contradicts this node's at or before `index`.
     pub(super) fn cut_off(&mut self, peer: NodeId, index: Index, theirs: &Stamp) {
+        self.core.forget_commits(|id| id == peer);
         // A node without a link is no member, so the operator need not hear of it.
         if self.links.addresses(peer).is_empty() || self.forks.outvoted_at.is_some() {
             return;
@@ -172,6 +176,7 @@ impl<M: Machine, L: LogReader, N: SnapshotStore, T: Transport> Driver<M, L, N, T
             let is_replaced = others.any(|(other, it)| other > id && Some(&it.address) == address);
             !is_replaced && !shared.has_left(*id)
         });
+        self.core.forget_commits(|id| shared.has_left(id));
         drop(shared);
         self.publish_forks();
     }

@@ -12,7 +12,7 @@ use tokio::sync::{oneshot, watch};
 
 use super::reading::Read;
 use super::state_machine::{Shared, ToApply, apply_entries};
-use crate::core::Unneeded;
+use crate::core::{Terms, Unneeded};
 use crate::divergence::Findings;
 use crate::machine::Machine;
 use crate::replica::{Effect, Members};
@@ -34,6 +34,7 @@ pub(super) enum ToStore {
     },
     Remove(Unneeded),
     Peers(BTreeMap<NodeId, String>),
+    Terms(Terms),
     /// Answer once all earlier writes are finished.
     Synced(oneshot::Sender<()>),
 }
@@ -128,7 +129,7 @@ impl Batch {
 /// by the next sync, up to [`BATCH_BYTES`].
 pub(super) fn store<L, S, N, P, O>(
     mut disk_writer: DiskWriter<L, S, N>,
-    peers: P,
+    mut chores: Chores<P>,
     jobs: &Receiver<ToStore>,
     reports: &Reports<O, N::Reader>,
 ) where
@@ -138,7 +139,6 @@ pub(super) fn store<L, S, N, P, O>(
     P: PeerStore,
 {
     let _guard = PanicGuard("raft-disk", StopKind::Storage, reports);
-    let mut chores = Chores::new(peers);
     // Ignore errors of `reports`: the node may have stopped.
     let mut run = || loop {
         for _ in 0..chores.run(&mut disk_writer)? {
@@ -167,6 +167,7 @@ pub(super) fn store<L, S, N, P, O>(
         match next {
             Some(ToStore::Remove(unneeded)) => chores.add_removal(unneeded),
             Some(ToStore::Peers(addresses)) => chores.set_addresses(addresses),
+            Some(ToStore::Terms(terms)) => chores.set_terms(terms),
             Some(ToStore::Synced(answer)) => _ = answer.send(()),
             Some(ToStore::Write { .. }) | None => {}
         }
@@ -240,7 +241,10 @@ pub(super) fn apply<M, N>(
         let _ = reports.send(Done::Failed(why));
     }
     // A snapshot would make a wrong state outlast a rollback. The majority may be the wrong side.
-    let has_diverged = findings.borrow().divergence.is_some();
+    let has_diverged = {
+        let findings = findings.borrow();
+        findings.divergence.is_some() || findings.differing().is_some()
+    };
     if !has_diverged
         && let Ok(Some(image)) = shared.run(|applying| Ok(applying.image_at_end().transpose()))
     {

@@ -22,6 +22,8 @@
 //! | `vote` | the node's identity, term and vote |
 //! | `charter`, `initial-members.txt` | the id and the first voters of a cluster that began with a list of members |
 //! | `cluster-token` | the checksum of the [cluster's token](crate::Builder::cluster_token), if it has one |
+//! | `terms` | where each term began and ended, so that a fork is noticed after a compaction |
+//! | `diverged` | exists only while members are known to have [another state](crate::divergence) |
 //! | `peers.txt` | the addresses of the members; you can edit it while the node is stopped |
 //! | `other-cluster.txt` | exists only after the node has refused to run: the peers that belonged to another cluster. The node does not start while they are silent |
 //! | `types` | describes the types of a `StateMachine`, so that a changed program does not misread data of version 1. It may hold [some commands](crate::upgrades#version-1) as examples |
@@ -83,6 +85,7 @@
 
 pub(crate) mod charter;
 mod error;
+pub(crate) mod evidence;
 pub mod layout;
 mod log;
 pub(crate) mod open;

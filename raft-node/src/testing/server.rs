@@ -5,7 +5,7 @@ use std::path::PathBuf;
 
 use raft_kernel::{AppendWork, ConfState, Error as EngineError, Index, Message, NodeId};
 
-use crate::core::{Apply, Core, ReadyReads, Settings, SnapshotWork, Unneeded};
+use crate::core::{Apply, Core, ReadyReads, Settings, SnapshotWork, Terms, Unneeded};
 use crate::machine::Machine;
 use crate::machine::encoding::{Incompatible, label_of};
 use crate::replica::Member;
@@ -55,6 +55,8 @@ pub(super) struct Server<M: Machine> {
     /// The number of times that the node was started. Events from before its latest start are
     /// ignored.
     pub(super) life: u64,
+    /// The terms that the node has saved.
+    pub(super) terms: Terms,
     pub(super) running: Option<Running<M>>,
 }
 
@@ -126,6 +128,7 @@ impl<M: Machine> Server<M> {
             disk: SimulatedDirectory::new(),
             directory,
             life: 0,
+            terms: Terms::default(),
             running: None,
         }
     }
@@ -137,6 +140,7 @@ impl<M: Machine> Server<M> {
             disk: self.disk.clone(),
             directory: self.directory.clone(),
             life: self.life,
+            terms: self.terms.clone(),
             running: None,
         }
     }
@@ -189,6 +193,7 @@ impl<M: Machine> Server<M> {
         };
         let mut core = Core::new(start, settings, |_| {})?;
         core.set_program::<M>(0, *M::CLUSTER_VERSIONS.end(), &applying.members());
+        core.resume_terms(self.terms.clone());
         if self.id == 1 {
             // Try to bootstrap at each start, because a crash may have torn the write of the first
             // entry.

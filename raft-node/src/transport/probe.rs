@@ -242,6 +242,11 @@ impl Claims {
         }
     }
 
+    pub(crate) fn addresses(&self) -> Vec<String> {
+        let claims = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        claims.iter().cloned().collect()
+    }
+
     /// Returns the addresses that were recorded since the last call.
     pub(crate) fn take(&self) -> Vec<String> {
         let mut claims = self.0.lock().unwrap_or_else(PoisonError::into_inner);

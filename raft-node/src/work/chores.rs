@@ -6,17 +6,21 @@ use std::time::{Duration, Instant};
 use raft_kernel::NodeId;
 
 use super::{Backoff, Chore, DiskWriter};
-use crate::core::Unneeded;
+use crate::core::{Terms, Unneeded};
+use crate::store::evidence::Evidence;
 use crate::store::{LogStore, PeerStore, SnapshotStore, StableStore, StoreError};
 
 /// How often the log and the reserve are adjusted to the free space.
 const SPACE_CHECK: Duration = Duration::from_secs(2);
 
-/// Removes old data and saves addresses. After a failure, it tries again later.
+/// Removes old data and saves addresses and terms. After a failure, it tries again later.
 pub(crate) struct Chores<P> {
     peers: P,
     /// The addresses that are not saved yet.
     addresses: Option<BTreeMap<NodeId, String>>,
+    evidence: Evidence,
+    /// The terms that are not saved yet.
+    terms: Option<Terms>,
     /// What has yet to be removed, and the number of jobs that asked for it.
     removal: Option<(Unneeded, usize)>,
     backoff: Backoff,
@@ -25,10 +29,12 @@ pub(crate) struct Chores<P> {
 }
 
 impl<P: PeerStore> Chores<P> {
-    pub(crate) fn new(peers: P) -> Self {
+    pub(crate) fn new(peers: P, evidence: Evidence) -> Self {
         Chores {
             peers,
             addresses: None,
+            evidence,
+            terms: None,
             removal: None,
             backoff: Backoff::default(),
             next_check: Instant::now(),
@@ -37,6 +43,10 @@ impl<P: PeerStore> Chores<P> {
 
     pub(crate) fn set_addresses(&mut self, addresses: BTreeMap<NodeId, String>) {
         self.addresses = Some(addresses);
+    }
+
+    pub(crate) fn set_terms(&mut self, terms: Terms) {
+        self.terms = Some(terms);
     }
 
     pub(crate) fn add_removal(&mut self, unneeded: Unneeded) {
@@ -57,6 +67,17 @@ impl<P: PeerStore> Chores<P> {
     ) -> Result<usize, StoreError> {
         if !self.backoff.is_over() {
             return Ok(0);
+        }
+        let is_check_due = Instant::now() >= self.next_check;
+        // The log has the terms until it shrinks, so the first writes after an election need not
+        // wait for this file.
+        if let Some(terms) = &self.terms
+            && (is_check_due || self.removal.is_some())
+        {
+            match self.evidence.save_terms(terms) {
+                Ok(()) => self.terms = None,
+                Err(error) => tracing::debug!("{error}"),
+            }
         }
         let upkeep = disk_writer.upkeep();
         let mut has_failed = false;
@@ -81,7 +102,7 @@ impl<P: PeerStore> Chores<P> {
                 self.addresses = None;
             }
         }
-        if Instant::now() >= self.next_check {
+        if is_check_due {
             self.next_check = Instant::now() + SPACE_CHECK;
             succeeded(Chore::Cleanup, cleanup, disk_writer.shrink_log())?;
             upkeep.refill_reserve();

@@ -345,3 +345,25 @@ async fn a_removed_initial_member_stays_out_until_it_is_added_or_told_to_join() 
     }
     assert_one_cluster(&nodes).await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn empty_members_found_no_cluster_while_an_unlisted_member_calls_them() {
+    let site = Site::new();
+    let pair = |patience| ["a", "b"].map(|name| listed(&site, name, 3).join_timeout(patience));
+    let founders = start_together(pair(Duration::from_secs(60)).into()).await;
+    let caller = site.at("x").join("a:1").start().await.unwrap();
+    caller.joined().await.unwrap();
+    for node in &founders {
+        node.stop().await;
+    }
+    for name in ["a", "b"] {
+        std::fs::rename(site.directory(name), site.directory(&format!("old {name}"))).unwrap();
+    }
+    let [a, b] = pair(Duration::from_secs(4));
+    for started in <[_; 2]>::from(tokio::join!(a.start(), b.start())) {
+        let why = started.err().expect("it waits").to_string();
+        assert!(why.contains("the node at x:1 expects a member"), "{why}");
+    }
+    caller.stop().await;
+    assert_one_cluster(&start_together(pair(Duration::from_secs(60)).into()).await).await;
+}

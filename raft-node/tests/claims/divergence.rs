@@ -287,7 +287,8 @@ async fn a_rollback_heals_a_node_that_knew_of_its_divergence() {
         timeout(TIMEOUT, canary.diverged()).await.unwrap().unwrap();
         canary.stop().await;
         let healed = start::<Till<1>>(&site, "canary", response).await;
-        assert_eq!(healed.read(|till| till.takings).await, Ok(1));
+        let read = poll::eventually(async || healed.read(|till| till.takings).await).await;
+        assert_eq!(read, 1);
     }
 }
 
@@ -321,6 +322,14 @@ async fn by_default_an_outvoted_node_refuses_to_answer_but_votes_and_can_be_back
     two.propose(()).await.unwrap();
     compared(&odd).await;
     refuses().await;
+
+    odd.stop().await;
+    let odd = start::<Till<2>>(&site, "odd", default).await;
+    let read = odd.read(|till| till.takings).await;
+    assert!(
+        matches!(read, Err(Error::NotDone(Reason::Diverged(_)))),
+        "{read:?}"
+    );
 }
 
 #[tokio::test]

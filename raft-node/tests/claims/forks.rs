@@ -98,6 +98,13 @@ impl Cluster {
 
     /// Makes `a` have the list `[1, 2]`, and the others `[1, 3]`. `a` is left without contact.
     async fn forked() -> (Self, [Node<List>; 3]) {
+        Self::forked_after(async |_, _| {}).await
+    }
+
+    /// `more` lets `a` and `c` do more that `c` then forgets.
+    async fn forked_after(
+        more: impl AsyncFnOnce(&Node<List>, &Node<List>),
+    ) -> (Self, [Node<List>; 3]) {
         let cluster = Cluster {
             site: Site::new(),
             cuts: Cuts::default(),
@@ -119,6 +126,7 @@ impl Cluster {
         cluster.cut(&[('a', 'b'), ('b', 'c')]);
         let c = cluster.start('c').await;
         within(PATIENCE, || a.propose(2)).await;
+        more(&a, &c).await;
         c.stop().await;
         copy(&cluster.site, "old", "c");
         cluster.cut(&[('a', 'b'), ('a', 'c')]);
@@ -221,6 +229,80 @@ async fn an_outvoted_node_keeps_its_data_until_it_is_replaced() {
     for node in [&b, &c, &d] {
         until_fork(node, |it| it.is_none()).await;
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_fork_is_noticed_although_the_majority_has_compacted_it() {
+    let (cluster, [a, b, c]) = Cluster::forked().await;
+    compact([&b, &c]).await;
+    // After a restart, only a file can tell what the compacted entries were.
+    b.stop().await;
+    c.stop().await;
+    cluster.cut(&[('a', 'b'), ('a', 'c')]);
+    let _majority = tokio::join!(cluster.start('b'), cluster.start('c'));
+    cluster.cut(&[]);
+    until_fork(&a, |it| it.is_some_and(|it| it.is_outvoted)).await;
+    assert_cut_off(&a).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_fork_is_noticed_although_the_outvoted_node_has_compacted_it() {
+    // With a higher term and a longer log, `a` would win an election.
+    let (cluster, [a, b, c]) = Cluster::forked_after(async |a, c| {
+        for node in [c, a].repeat(5) {
+            lead(node).await;
+        }
+        compact([a, c]).await;
+    })
+    .await;
+    cluster.cut(&[]);
+    until_fork(&a, |it| it.is_some()).await;
+    assert_eq!([list(&b).await, list(&c).await], [[1, 3], [1, 3]]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn two_old_copies_do_not_elect_each_other_beside_a_newer_node() {
+    let site = Site::new();
+    let node = |name: &str| site.at(name).patience(PATIENCE);
+    let a = node("a").start().await.unwrap();
+    let b = node("b").join("a:1").start().await.unwrap();
+    let c = node("c").join("a:1").start().await.unwrap();
+    within(PATIENCE, || a.propose(1)).await;
+    until(&b, |it| it.voters.len() == 3).await;
+    until(&c, |it| it.voters.len() == 3).await;
+    for other in [b, c] {
+        other.stop().await;
+    }
+    for name in ["b", "c"] {
+        copy(&site, name, &format!("old {name}"));
+    }
+    let (b, c) = (
+        node("b").start().await.unwrap(),
+        node("c").start().await.unwrap(),
+    );
+    // A node stores that a write is committed together with the next one.
+    for number in [2, 3] {
+        within(PATIENCE, || a.propose(number)).await;
+    }
+    for node in [b, c, a] {
+        node.stop().await;
+    }
+
+    // The slow clock leaves the first elections to the others.
+    let a = node("a")
+        .tick(Duration::from_millis(150))
+        .start()
+        .await
+        .unwrap();
+    for name in ["b", "c"] {
+        copy(&site, &format!("old {name}"), name);
+    }
+    let (b, _c) = (
+        node("b").start().await.unwrap(),
+        node("c").start().await.unwrap(),
+    );
+    assert_eq!(list(&b).await, [1, 2, 3]);
+    assert_eq!(a.fork(), None);
 }
 
 /// A restore on every host does this, if the cluster keeps its token.

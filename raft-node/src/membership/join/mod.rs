@@ -21,8 +21,8 @@ use crate::start_error::{StartError, StartErrorKind, failed, unusable};
 use crate::store::charter::{Ballots, Charter};
 use crate::store::{Identity, Stable, StableStore, token};
 use crate::transport::{
-    FoundingRequest, Hello, NoConnection, Peer, Phase, Proposal, Question, Survey, Transport,
-    Versions, survey,
+    Claims, FoundingRequest, Hello, NoConnection, Peer, Phase, Proposal, Question, Survey,
+    Transport, Versions, survey,
 };
 
 /// The shortest and the longest pause before asking the other nodes again, in milliseconds.
@@ -59,6 +59,7 @@ pub(crate) struct Joiner<T> {
     pub(crate) connect_timeout: Duration,
     pub(crate) join_timeout: Duration,
     pub(crate) versions: Versions,
+    pub(crate) claims: Claims,
 }
 
 /// A new node's place in a cluster.

@@ -12,7 +12,9 @@ use crate::replica::Member;
 use crate::start_error::StartError;
 use crate::store::StableStore;
 use crate::store::charter::{Ballots, Charter};
-use crate::transport::{Hello, Peer, Proposal, Question, Reply, Survey, Transport, ask_probed};
+use crate::transport::{
+    Hello, Peer, Proposal, Question, Reply, Survey, Transport, ask_probed, survey,
+};
 
 /// The peers with which a new node could found a cluster.
 #[derive(Default)]
@@ -50,7 +52,9 @@ impl<T: Transport> Joiner<T> {
             return Ok(None);
         }
         let needed = found.size / 2;
-        if !self.is_time_to_found(&present, needed, progress) {
+        if !self.is_time_to_found(&present, needed, progress)
+            || self.is_called(accepted, &hello, progress).await
+        {
             return Ok(None);
         }
         let takes_seat = self.takes_seat;
@@ -90,6 +94,31 @@ impl<T: Transport> Joiner<T> {
             charter: Some(charter),
             token: present.token,
         }))
+    }
+
+    /// Whether a running member that the list omits expects another member at this node's address.
+    async fn is_called(
+        &self,
+        own: Option<&Charter>,
+        hello: &Hello,
+        progress: &mut Progress,
+    ) -> bool {
+        // A node without a list has already looked for callers.
+        if self.bootstrap_with.is_empty() {
+            return false;
+        }
+        let callers = survey(&self.transport, &self.claims.addresses(), hello, |_| false).await;
+        let is_foreign = |peer: &Peer| matches!(peer, Peer::Member { cluster, .. } if own.is_none_or(|it| it.cluster != *cluster));
+        let Some((address, _)) = callers.peers.iter().find(|(_, peer)| is_foreign(peer)) else {
+            return false;
+        };
+        let warning = format!(
+            "not creating a cluster, because the node at {address} expects a member of its own \
+             cluster at this address. If this node has lost its data, recover the cluster from that \
+             node or from a backup. To start afresh, stop that node"
+        );
+        progress.warn(address, warning);
+        true
     }
 
     /// Asks the new peers how they can take part. Returns `None` if this node must wait.

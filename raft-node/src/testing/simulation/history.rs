@@ -71,6 +71,8 @@ tally! {
     changes: "membership changes",
     /// Messages that were lost.
     lost: "lost messages",
+    /// Requests for votes, and votes, that were dropped because the candidate was out of date.
+    withheld: "withheld votes",
 }
 
 /// An operation of a client. Times are step numbers, which increase strictly.

@@ -366,6 +366,12 @@ impl World {
                 self.history.end(operation, &Err(error), step);
             }
         }
+        // A real node saves its terms with a delay, so a crash can lose some.
+        if let Some(terms) = running.core.changed_terms()
+            && !step.is_multiple_of(4)
+        {
+            server.terms = terms;
+        }
         running.take_snapshot_work();
         if let Some(longest) = self.disk
             && running.begin_storing()
@@ -407,6 +413,10 @@ impl World {
         let life = server.life;
         self.killed.remove(&id);
         self.log(|| format!("node {id} starts"));
+        for other in self.ids().into_iter().filter(|other| *other != id) {
+            self.compare_logs(id, other)?;
+            self.compare_logs(other, id)?;
+        }
         let first = self.random.below(TICK);
         self.after(first, Event::Tick(id, life));
         self.with(id, life, |running| {

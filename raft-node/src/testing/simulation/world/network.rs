@@ -68,11 +68,15 @@ impl World {
         }
         if let Some(stamp) = stamp {
             self.expect_no_fork(from, to, &stamp)?;
+            self.expect_same_opening(from, to, &stamp)?;
             let receiver = self.running(to);
             if receiver.is_some_and(|it| it.core.is_undeserved(&message, &stamp)) {
                 return Ok(());
             }
         }
+        let receiver = self.running(to);
+        let ahead = receiver.and_then(|it| it.core.peer_ahead_of_candidate(&message));
+        self.tally.withheld += u64::from(ahead.is_some());
         self.with(to, life, |running| {
             // `step` ignores an invalid message. The reason that it returns is not needed here.
             running.core.step(message)?;
@@ -80,14 +84,26 @@ impl World {
         })
     }
 
-    /// Compares two logs, as real nodes do when they connect.
+    /// Compares two logs, as real nodes do when they connect. Unlike a real node, `from` never
+    /// forgets what `to` has committed, which can only make elections harder.
     pub(super) fn compare_logs(&mut self, from: NodeId, to: NodeId) -> Verdict {
-        let Some(question) = self.running(from).map(|it| it.core.stamp(None)) else {
+        let Some(question) = self
+            .running(from)
+            .map(|it| it.core.stamp_with_opening(None))
+        else {
             return Ok(());
         };
         self.expect_no_fork(from, to, &question)?;
-        let reply = self.running(to).map(|it| it.core.stamp_in_reply(&question));
-        reply.map_or(Ok(()), |reply| self.expect_no_fork(to, from, &reply))
+        self.expect_same_opening(from, to, &question)?;
+        let Some(peer) = self.running(to) else {
+            return Ok(());
+        };
+        let reply = peer.core.stamp_in_reply(&question);
+        self.expect_no_fork(to, from, &reply)?;
+        if let Some(asker) = self.running(from) {
+            asker.core.note_commit(to, &reply);
+        }
+        Ok(())
     }
 
     /// No simulated node forgets its log, so any contradiction is a false alarm.
@@ -95,6 +111,15 @@ impl World {
         match self.running(to).and_then(|it| it.core.contradiction(stamp)) {
             Some(index) => Err(format!(
                 "node {to} finds that the log of node {from} contradicts its own at entry {index}"
+            )),
+            None => Ok(()),
+        }
+    }
+
+    fn expect_same_opening(&mut self, from: NodeId, to: NodeId, stamp: &Stamp) -> Verdict {
+        match self.running(to).and_then(|it| it.core.other_opening(stamp)) {
+            Some(index) => Err(format!(
+                "node {to} finds that node {from} has opened a term otherwise, at entry {index}"
             )),
             None => Ok(()),
         }
