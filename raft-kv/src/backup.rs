@@ -7,9 +7,8 @@ use std::fmt;
 use std::fs::{self, File};
 use std::io::{self, BufRead, Read};
 use std::path::{Path, PathBuf};
-use std::time::{Duration, UNIX_EPOCH};
 
-use raft_kv_server::backup::{self, HashCheck, InitialCluster, Origin};
+use raft_kv_server::backup::{self, HashCheck, InitialCluster, Origin, jump};
 use raft_kv_server::formats::member_directory;
 use raft_kv_server::state::State;
 use raft_kv_store::api::{Keys, Range, Revision};
@@ -18,19 +17,6 @@ use raft_node::Machine;
 use raft_node::offline::{self, Reach};
 
 use crate::exchange::RESTORE;
-
-/// The first revision that some clients cannot handle: Lua's JSON library keeps 14 digits.
-pub(crate) const LONG_REVISION: Revision = 100_000_000_000_000;
-
-/// The time from which default revisions count: the start of 2025, as Unix time. They stay below
-/// [`LONG_REVISION`] until 2056.
-#[expect(clippy::duration_suboptimal_units, reason = "Unix time is in seconds")]
-const REVISION_EPOCH: Duration = Duration::from_secs(1_735_689_600);
-
-/// What is added to the revision by default when a backup is restored on every host: more than a
-/// day of 100 000 writes a second. The hosts must agree although they restore at different times,
-/// so it cannot depend on the clock.
-pub(crate) const CLUSTER_BUMP: u64 = 10_000_000_000;
 
 /// What an operator is told about a backup with [`Report::is_cut_off`].
 pub(crate) const CUT_OFF: &str =
@@ -82,14 +68,16 @@ impl fmt::Display for Summary {
 pub struct RestoreOptions {
     /// What to add to the revision, as [`bump_revision`] describes. If it is `None`, a snapshot of
     /// etcd keeps its revision. Any other backup gets one above those that clients have seen: it is
-    /// derived from the clock, or raised by 10<sup>10</sup> for a `cluster`, whose hosts must all
-    /// get the same state.
+    /// derived from the clock, now or, for a `cluster`, when a majority has started.
     pub bump: Option<u64>,
     /// Whether the file is checked against its SHA-256, and against the hash of its store.
     pub hash_check: HashCheck,
     /// The members that are all restored from this backup. If it is `None`, the new cluster has one
     /// member, which others can join.
     pub cluster: Option<InitialCluster>,
+    /// Whether `etcdutl` has restored the file, after which a backup of this program looks like one
+    /// of etcd.
+    pub(crate) is_from_etcdutl: bool,
 }
 
 /// What an operator should know about a backup.
@@ -143,7 +131,7 @@ pub fn inspect(file: &Path, hash_check: HashCheck, scratch: &Path) -> io::Result
     let options = RestoreOptions {
         bump: Some(0),
         hash_check,
-        cluster: None,
+        ..RestoreOptions::default()
     };
     unpack(file, &options, scratch).map(|(_, report)| report)
 }
@@ -204,7 +192,15 @@ pub(crate) fn create_member(
     options: &RestoreOptions,
     scratch: &Path,
 ) -> io::Result<Report> {
-    let (state, report) = unpack(file, options, scratch)?;
+    let (mut state, report) = unpack(file, options, scratch)?;
+    let jumps = match report.origin {
+        _ if options.bump.is_some() => false,
+        Origin::Etcd => {
+            options.is_from_etcdutl && backup::has_keys_of_backup(file, report.summary.hash)?
+        }
+        _ => options.cluster.is_some(),
+    };
+    jump::defer(&mut state, jumps);
     let created = match &options.cluster {
         Some(cluster) => backup::create_member_of(cluster, state, member).map(Some),
         None => backup::create_member(state, member).map(|()| None),
@@ -249,9 +245,8 @@ fn unpack(file: &Path, options: &RestoreOptions, scratch: &Path) -> io::Result<(
     let revision = snapshot_revision(image.fill_buf()?)?;
     let bump = match options.bump {
         Some(bump) => bump,
-        None if origin == Origin::Etcd => 0,
-        None if options.cluster.is_some() => CLUSTER_BUMP,
-        None => default_bump(revision, UNIX_EPOCH.elapsed().unwrap_or_default())?,
+        None if origin == Origin::Etcd || options.cluster.is_some() => 0,
+        None => jump::default_bump(revision)?,
     };
     let mut image = bump_revision(image, bump)?;
     let unpacked = State::open(scratch).and_then(|(empty, _)| empty.restore_over(&mut image));
@@ -283,34 +278,6 @@ fn unpack(file: &Path, options: &RestoreOptions, scratch: &Path) -> io::Result<(
         cluster: None,
     };
     Ok((state, report))
-}
-
-/// Returns the amount to add to `revision` at the Unix time `now`.
-///
-/// The new revision is the time since [`REVISION_EPOCH`] in units of 10 µs. No cluster averages
-/// 100 000 writes a second, so it is higher than every revision used so far. With a fixed bump, two
-/// clusters restored from the same backup would start at the same revision, so the second cluster
-/// would reuse revisions.
-fn default_bump(revision: Revision, now: Duration) -> io::Result<u64> {
-    let since_epoch = now.saturating_sub(REVISION_EPOCH);
-    let ticks = Revision::try_from(since_epoch.as_micros() / 10).unwrap_or(Revision::MAX);
-    if ticks == 0 {
-        return Err(io::Error::other(
-            "the clock shows a date before 2025. Correct it, or pass --bump-revision",
-        ));
-    }
-    let microseconds = Revision::try_from(now.as_micros()).unwrap_or(Revision::MAX);
-    let bump = if revision < ticks {
-        ticks - revision
-    } else if (LONG_REVISION..microseconds).contains(&revision) {
-        // An earlier release set the revision to the Unix time in microseconds. It may have done so
-        // again since this backup was taken.
-        microseconds - revision
-    } else {
-        // `--bump-revision` has put this cluster ahead of the clock.
-        ticks
-    };
-    Ok(bump.cast_unsigned())
 }
 
 /// Creates the backup `file` from the directory of a stopped member. The backup reflects every

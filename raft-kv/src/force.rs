@@ -84,9 +84,10 @@ pub(crate) fn prepare(settings: &Settings, is_forced: bool) -> Result<Vec<String
     tracing::info!("copying the data for a new cluster");
     let built = FORCE.run(data, |member, scratch| {
         let file = scratch.join("backup");
-        backup::salvage(directory, &file, scratch)?;
+        let (_, reach) = backup::salvage(directory, &file, scratch)?;
         let options = RestoreOptions {
-            bump: Some(0),
+            // Other voters may have gone on without this member.
+            bump: reach.is_sole_voter.then_some(0),
             ..RestoreOptions::default()
         };
         let summary = backup::create_member(&file, member, &options, scratch)?.summary;

@@ -28,8 +28,9 @@ pub(crate) fn inspect(data: &Path) -> Result<Option<wal::Members>, DirectoryErro
 /// Converts the directory with the result of [`inspect`].
 pub(crate) fn convert(data: &Path, members: wal::Members) -> io::Result<()> {
     let options = RestoreOptions {
-        // `etcdutl` has checked the hash and removed it, and has bumped the revision if asked to.
-        bump: Some(0),
+        bump: None,
+        is_from_etcdutl: true,
+        // `etcdutl` has checked the hash and removed it.
         hash_check: HashCheck::Skipped,
         // A member that is alone needs to agree with nobody, and a random identity is safer.
         cluster: (members.count > 1).then_some(members.cluster),

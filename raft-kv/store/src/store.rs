@@ -242,6 +242,13 @@ impl Store {
         }
     }
 
+    /// Raises the revision, and compacts the history up to it. A lower `revision` has no effect.
+    pub fn jump_to(&mut self, revision: Revision) {
+        if (self.revision + 1..=snapshot::MAX_REVISION).contains(&revision) {
+            (self.revision, self.compacted) = (revision, Some(revision));
+        }
+    }
+
     /// The current revision.
     pub fn revision(&self) -> Revision {
         self.revision

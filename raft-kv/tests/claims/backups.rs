@@ -83,8 +83,8 @@ async fn a_backup_restored_with_the_same_list_on_every_host_starts_in_any_order(
 
     c.spawn();
     b.start().await;
-    let bumped = revision + 10_000_000_000;
-    assert_eq!(b.put("size", "7").await, bumped + 1);
+    let bumped = b.put("size", "7").await - 1;
+    assert!(bumped > seen, "{bumped}");
     restore("backup --name a").unwrap();
     a.start().await;
     a.tolerates(1.0).await;
@@ -100,6 +100,42 @@ async fn a_backup_restored_with_the_same_list_on_every_host_starts_in_any_order(
         let answer = next(&mut watch(member, resumed).await).await;
         assert_eq!((answer.canceled, answer.compact_revision), (true, bumped));
     }
+
+    // The revision jumps only once for each restore, even if the next backup is an older one.
+    let mut members = [a, b, c];
+    members.iter_mut().for_each(Member::kill);
+    start_all(&mut members).await;
+    assert_eq!(members[0].put("size", "8").await, bumped + 2);
+    members.iter_mut().for_each(Member::kill);
+    for name in ["a", "b", "c"] {
+        crate::identity::wipe(&sandbox, name);
+        restore(&format!("older --name {name}")).unwrap();
+    }
+    start_all(&mut members).await;
+    assert!(members[0].put("size", "9").await > bumped + 2);
+}
+
+#[tokio::test]
+async fn a_forced_cluster_keeps_its_revision_only_if_there_was_no_other_voter() {
+    let sandbox = Sandbox::new();
+    let mut members = sandbox.listed("");
+    start_all(&mut members).await;
+    let [mut survivor, mut b, mut c] = members;
+    survivor.stop().await;
+    b.put("lost", "1").await;
+    let seen = b.put("lost", "2").await;
+    b.kill();
+    c.kill();
+    survivor.add_options("--force-new-cluster");
+    survivor.start().await;
+    let revision = survivor.put("new", "1").await;
+    assert!(revision > seen, "{revision}");
+
+    survivor.stop().await;
+    fs::remove_file(sandbox.path("a.etcd/member/force-new-cluster.txt")).unwrap();
+    survivor.start().await;
+    survivor.logged("forced a new cluster with 1 key").await;
+    assert_eq!(survivor.put("new", "2").await, revision + 1);
 }
 
 #[tokio::test]

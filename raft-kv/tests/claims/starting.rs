@@ -11,6 +11,7 @@ use raft_kv_server::proto::etcdserverpb::auth_client::AuthClient;
 use raft_kv_server::proto::etcdserverpb::kv_client::KvClient;
 use raft_kv_server::proto::etcdserverpb::watch_client::WatchClient;
 use raft_node::transport::Transport;
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio_rustls::rustls::pki_types::CertificateDer;
 use tokio_rustls::rustls::pki_types::pem::PemObject;
 use tokio_stream::StreamExt;
@@ -368,11 +369,27 @@ async fn revoked_certificates_and_other_names_are_refused() {
     };
     assert!(is_served("revoked").await && !is_served("stranger").await);
     member.logged("any of the allowed host names").await;
+    let open = async |name: &str| {
+        let connections = sandbox.connections(&format!("certs/{name}"));
+        let mut stream = connections.connect(&member.client).await.unwrap();
+        stream
+            .write_all(b"GET /version HTTP/1.1\r\n\r\n")
+            .await
+            .unwrap();
+        stream.read_u8().await.unwrap();
+        stream
+    };
+    let (mut idle, mut kept) = (open("revoked").await, open("friend").await);
     revoke(&["revoked"]);
-    until("the new list", async || {
-        (!is_served("revoked").await).then_some(())
-    })
-    .await;
+    let mut answers = Vec::new();
+    let closed = tokio::time::timeout(Duration::from_secs(20), idle.read_to_end(&mut answers));
+    assert!(closed.await.is_ok(), "the connection is still open");
+    assert!(!is_served("revoked").await);
+    kept.write_all(b"GET /peers HTTP/1.0\r\n\r\n")
+        .await
+        .unwrap();
+    let _ = kept.read_to_end(&mut answers).await;
+    assert!(String::from_utf8_lossy(&answers).contains("peerURLs"));
     assert!(is_served("friend").await);
 
     for (name, cause) in [
@@ -392,6 +409,12 @@ async fn revoked_certificates_and_other_names_are_refused() {
     let mut friend = sandbox.plain("c", &join);
     friend.connections = sandbox.connections("certs/client");
     friend.start().await;
+    let peers = revocation_list(&sandbox, &["friend"]);
+    fs::write(sandbox.path("peers.crl"), peers.der()).unwrap();
+    member
+        .logged("closed a connection: the certificate is revoked port=\"peer\"")
+        .await;
+    member.logged("no connection to node").await;
 }
 
 #[tokio::test]
@@ -412,8 +435,9 @@ async fn a_new_cluster_is_forced_once_although_every_host_keeps_the_flag() {
 
     c.kill();
     b.start().await;
-    assert_eq!(b.put("after", "2").await, revision + 1);
-    let new = b.all_at(revision).await.unwrap();
+    let after = b.put("after", "2").await;
+    assert!(after > revision);
+    let new = b.all_at(after - 1).await.unwrap();
     let cluster = new.header.unwrap().cluster_id;
     assert!(new.count == 1 && cluster != old.cluster_id);
     assert_eq!(refused(a).await, Some(1));

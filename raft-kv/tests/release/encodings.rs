@@ -174,6 +174,7 @@ fn commands_have_the_bytes_of_the_release() {
         let name = format!("Unauthenticated/{}", variant(&change));
         all.push((name, Command::Unauthenticated(change)));
     }
+    all.push(("Jump".to_owned(), Command::Jump(9)));
     check("command", &all);
 }
 

@@ -119,6 +119,13 @@ pub(super) fn source_hash(
     if read_bucket(database, schema::META)?.contains_key(schema::APPLIED_INDEX) {
         return Ok(None);
     }
+    first_source_hash(database)
+}
+
+/// The [`SOURCE_HASH`] of the backup from which a database was once made.
+pub(super) fn first_source_hash(
+    database: &mut Database<impl Read + Seek>,
+) -> io::Result<Option<Vec<u8>>> {
     Ok(read_bucket(database, SOURCE_HASH)?.remove(SOURCE_HASH.as_bytes()))
 }
 

@@ -15,6 +15,7 @@ mod bolt;
 mod cluster;
 mod export;
 mod import;
+pub mod jump;
 mod schema;
 #[cfg(test)]
 mod tests;
@@ -215,8 +216,8 @@ pub fn open_with(path: &Path, check: HashCheck) -> io::Result<(impl BufRead + us
 /// # Errors
 /// Fails if the hashes differ, or if the file cannot be read.
 pub fn check_against_source(path: &Path, restored: u32) -> io::Result<()> {
-    match source_note(path)?.and_then(|it| Some(u32::from_le_bytes(*it.first_chunk()?))) {
-        Some(source) if source.max(1) != restored.max(1) => Err(invalid(format!(
+    match source_note(path)?.and_then(|it| noted_hash(&it)) {
+        Some(source) if source != restored.max(1) => Err(invalid(format!(
             "the keys in the file have the hash {restored}, but those of the store that it came \
              from had {source}. Take a backup from another member, or pass --skip-hash-check to \
              use this one anyway"
@@ -231,6 +232,22 @@ pub fn is_from_cut_off_member(path: &Path) -> bool {
     let note = source_note(path).ok().flatten().unwrap_or_default();
     note.get(size_of::<u32>()..)
         .is_some_and(|rest| rest.starts_with(CUT_OFF_MARK))
+}
+
+/// Whether a database of etcd began as a backup of this program, and still has that backup's keys.
+/// `keys` is their [hash](raft_kv_store::View::hash) now.
+///
+/// # Errors
+/// Fails if the file cannot be read.
+pub fn has_keys_of_backup(path: &Path, keys: u32) -> io::Result<bool> {
+    let mut file = File::open(path)?;
+    let size = check_size_and_hash(&mut file, true, HashCheck::Skipped)?;
+    let note = import::first_source_hash(&mut Database::open(file, size)?)?;
+    Ok(note.and_then(|it| noted_hash(&it)) == Some(keys.max(1)))
+}
+
+fn noted_hash(note: &[u8]) -> Option<u32> {
+    Some(u32::from_le_bytes(*note.first_chunk()?).max(1))
 }
 
 /// Reads the value of [`SOURCE_HASH`]. In the stream format, padding follows it.

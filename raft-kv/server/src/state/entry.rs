@@ -87,6 +87,7 @@ pub(super) enum Action {
     Store(raft_kv_store::api::Command),
     Records(RecordUpdate),
     Lease(LeaseCommand),
+    Jump(raft_kv_store::api::Revision),
 }
 
 impl Entry {
@@ -95,6 +96,7 @@ impl Entry {
         let (sender, action) = match command {
             Command::Store(command) => (sender, Action::Store(command)),
             Command::Lease(command) => (sender, Action::Lease(command)),
+            Command::Jump(revision) => (sender, Action::Jump(revision)),
             Command::Extra(update) => match Checked::decode(&update) {
                 Some(old) if sender == Sender::Member && version >= CHECKED_SINCE_VERSION => {
                     (Sender::User(old.user), Action::Store(old.command))

@@ -34,6 +34,7 @@ use self::checkpoint::Checkpoint;
 use self::entry::{Action, Entry, Sender};
 pub use self::leases::{LeaseCommand, LeaseOutput};
 use self::leases::{Leases, SharedClocks};
+use crate::backup::jump;
 use crate::formats::{
     AUTH_RECORD, CARRIED_PREFIX, HEADERS_SINCE_VERSION, LEASES_RECORD, LIMITS_SINCE_VERSION,
     NAMES_RECORD, RAISED_LIMITS_SINCE_VERSION,
@@ -62,6 +63,8 @@ pub enum Command {
     /// A change by a client whose token has not been checked. It has no effect if authentication is
     /// enabled. From cluster version 4 on, members say this in the entry's header instead.
     Unauthenticated(Change),
+    /// Raises the revision of a restored cluster, if it still [has to](crate::backup::jump).
+    Jump(api::Revision),
 }
 
 /// What a client can change.
@@ -218,6 +221,11 @@ impl State {
         self.store.reader()
     }
 
+    /// The revision after the last command.
+    pub(crate) fn revision(&self) -> api::Revision {
+        self.store.revision()
+    }
+
     /// The history of the keys, up to the last command.
     pub(crate) fn history(&self) -> History {
         self.store.history()
@@ -276,6 +284,13 @@ impl State {
             (Sender::User(user), Action::Store(command)) => self.apply_checked(user, command),
             (_, Action::Store(command)) => self.apply_to_store(command),
             (_, Action::Records(update)) => Output::Extra(self.change(&update)),
+            (_, Action::Jump(revision)) => {
+                let result = self.change(&jump::end(self.store.revision()));
+                if result == RecordUpdateResult::Yes {
+                    self.store.jump_to(revision);
+                }
+                Output::Extra(result)
+            }
         }
     }
 
@@ -418,7 +433,10 @@ impl Machine for State {
                 let has_lease = matches!(command, api::Command::Put(put) if put.lease != 0);
                 self.store.is_quick(command) && !(has_lease && self.access.get().enabled)
             }
-            Command::Extra(_) | Command::Lease(_) | Command::Unauthenticated(_) => false,
+            Command::Extra(_)
+            | Command::Lease(_)
+            | Command::Unauthenticated(_)
+            | Command::Jump(_) => false,
         }
     }
 

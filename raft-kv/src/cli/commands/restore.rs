@@ -5,10 +5,11 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use clap::ArgAction;
+use raft_kv_server::backup::jump::LONG_REVISION;
 use raft_kv_server::backup::{HashCheck, InitialCluster, Origin};
 use raft_node::address::{AddressError, host_and_port};
 
-use crate::backup::{self, CLUSTER_BUMP, CUT_OFF, Report, RestoreOptions};
+use crate::backup::{self, CUT_OFF, Report, RestoreOptions};
 use crate::options::names::{self, NameError};
 
 #[derive(Debug, clap::Args)]
@@ -48,8 +49,7 @@ pub(in crate::cli) struct RestoreArgs {
     initial_advertise_peer_urls: Vec<String>,
 
     /// Add this to the revision and compact the history. 0 keeps both unchanged, and is the default
-    /// for a snapshot of etcd. Otherwise, the default is 10000000000 for several members, and a
-    /// single member derives its revision from the clock
+    /// for a snapshot of etcd. Otherwise, the new revision is derived from the clock
     #[arg(long, value_name = "N")]
     bump_revision: Option<u64>,
 
@@ -138,6 +138,7 @@ impl RestoreArgs {
             bump: self.bump_revision,
             hash_check: self.backup.hash_check(),
             cluster: self.cluster()?,
+            is_from_etcdutl: false,
         })
     }
 
@@ -177,7 +178,7 @@ impl RestoreArgs {
 
     fn advice(&self, report: &Report) -> Vec<String> {
         let mut lines = vec![format!("Restored {}.", report.summary)];
-        if report.summary.revision >= backup::LONG_REVISION {
+        if report.summary.revision >= LONG_REVISION {
             let note =
                 "Clients that keep only 14 digits, such as APISIX, cannot use this revision.";
             lines.push(note.to_owned());
@@ -187,11 +188,8 @@ impl RestoreArgs {
                         or restore with --bump-revision.";
             lines.push(note.to_owned());
         } else if self.bump_revision.is_none() && report.cluster.is_some() {
-            lines.push(format!(
-                "The revision was raised by {CLUSTER_BUMP}. If the cluster has already been \
-                 restored since this backup was taken, that is not enough: restart its clients, or \
-                 restore every host with a --bump-revision that exceeds all they have seen."
-            ));
+            let note = "The revision will be raised once a majority of the members has started.";
+            lines.push(note.to_owned());
         }
         lines.extend(report.is_cut_off.then(|| format!("{CUT_OFF}.")));
         lines.extend(self.backup.warnings(report));

@@ -59,6 +59,9 @@ fn read_bytes(from: &mut impl Read) -> io::Result<Vec<u8>> {
     Ok(bytes)
 }
 
+/// The highest revision that leaves the store room to count on.
+pub(super) const MAX_REVISION: Revision = 1 << 62;
+
 /// Returns the revision of a snapshot, and its compacted revision or -1.
 fn read_header(from: &mut impl Read) -> io::Result<(Revision, Revision)> {
     if read_array(from)? != *MAGIC {
@@ -83,7 +86,7 @@ pub fn snapshot_revision(mut snapshot: impl Read) -> io::Result<Revision> {
 pub fn bump_revision(mut snapshot: impl Read, amount: u64) -> io::Result<impl Read> {
     let (revision, compacted) = read_header(&mut snapshot)?;
     let revision = revision.saturating_add_unsigned(amount);
-    if revision > 1 << 62 {
+    if revision > MAX_REVISION {
         let message = "the new revision would be too large";
         return Err(io::Error::new(io::ErrorKind::InvalidInput, message));
     }

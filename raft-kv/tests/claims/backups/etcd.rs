@@ -364,6 +364,21 @@ async fn members_start_from_what_etcdutl_has_restored_on_each_host() {
 }
 
 #[tokio::test]
+async fn a_backup_that_etcdutl_has_restored_reuses_no_revision() {
+    let Some(etcd) = Etcd::recent() else { return };
+    let mut old = etcd.sandbox.plain("old", "");
+    old.start().await;
+    old.put("saved", "1").await;
+    etcd.ctl(&old, "snapshot save old.db");
+    let seen = old.put("lost", "2").await;
+    etcd.utl("snapshot restore old.db --data-dir new.etcd");
+    let mut new = etcd.sandbox.plain("new", "");
+    new.start().await;
+    assert!(new.put("later", "3").await > seen);
+    assert_eq!(etcd.ctl(&new, "get --from-key a"), "later\n3\nsaved\n1\n");
+}
+
+#[tokio::test]
 async fn a_restored_subdirectory_replaces_the_member_once() {
     let Some(etcd) = Etcd::recent() else { return };
     let path = |name| etcd.sandbox.path(name);
