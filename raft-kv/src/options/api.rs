@@ -47,6 +47,12 @@ pub(super) struct ApiOptions {
     /// Serve the API as JSON too, below /v3
     #[arg(long, env = "ETCD_ENABLE_GRPC_GATEWAY", switch = true)]
     enable_grpc_gateway: bool,
+
+    /// More host names under which a web page may call the API without TLS and authentication, or *
+    /// for all. Programs, which send no Origin header, can use any name
+    #[arg(long, value_name = "NAMES", env = "ETCD_HOST_WHITELIST")]
+    #[arg(value_delimiter = ',')]
+    host_whitelist: Vec<String>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
@@ -59,6 +65,7 @@ impl ApiOptions {
     pub(super) fn apply(&self, retention: Option<Retention>, plan: &mut Plan) {
         let serve = &mut plan.serve;
         serve.is_gateway_disabled = !self.enable_grpc_gateway;
+        serve.host_whitelist.clone_from(&self.host_whitelist);
         if self.max_concurrent_streams > 0 {
             let streams = self.max_concurrent_streams;
             serve.limits.streams = capped("--max-concurrent-streams", streams, MAX_STREAMS);

@@ -123,6 +123,12 @@ impl Options {
         }
         let join = self.join.map(|url| url.address);
         let mut plan = Plan::new(settings, addresses.reserved, join);
+        plan.serve.demands_client_certificates = addresses.plain_clients.is_empty()
+            && addresses.mixed_clients.is_empty()
+            && addresses.client_sockets.is_empty()
+            && tls
+                .files(&Port::Client)
+                .is_some_and(|it| it.authority.is_some());
         plan.serve.plain_clients = addresses.plain_clients;
         plan.serve.mixed_clients = addresses.mixed_clients;
         plan.serve.client_sockets = addresses.client_sockets;

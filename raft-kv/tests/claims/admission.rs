@@ -12,7 +12,7 @@ const NOT_IN_SYNC: &str =
     "etcdserver: can only promote a learner member which is in sync with leader";
 
 /// Returns the id of the new member, or the error message.
-async fn add(at: &Member, peer: &str, is_learner: bool) -> Result<u64, String> {
+pub(crate) async fn add(at: &Member, peer: &str, is_learner: bool) -> Result<u64, String> {
     let request = pb::MemberAddRequest {
         peer_ur_ls: vec![format!("http://{peer}")],
         is_learner,

@@ -7,6 +7,7 @@ pub mod gateway;
 mod h2_authority;
 mod header_timer;
 mod health;
+pub(crate) mod hosts;
 pub mod listener;
 mod requests;
 pub(crate) mod router;

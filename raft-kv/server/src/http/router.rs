@@ -12,6 +12,7 @@ use serde_json::json;
 
 use super::gateway::{Gateway, problem};
 use super::health::Probe;
+use super::hosts::{AllowedHosts, FOREIGN};
 use super::requests::Requests;
 use super::{health, scrape};
 use crate::grpc::answers::{Account, Budget};
@@ -37,6 +38,7 @@ pub(crate) struct RouterOptions {
     pub(crate) slow_request: Option<Duration>,
     pub(crate) sampler: Option<Sampler>,
     pub(crate) is_gateway_disabled: bool,
+    pub(crate) hosts: AllowedHosts,
 }
 
 /// The handler for all requests on the client port. Cheap to clone.
@@ -82,6 +84,10 @@ impl Router {
     pub async fn answer(&self, mut request: Request<Body>) -> Response<Body> {
         if self.0.options.is_gateway_disabled && is_for_gateway(request.uri().path()) {
             return (StatusCode::NOT_FOUND, "the gateway is disabled\n").into_response();
+        }
+        // With authentication, a foreign page lacks the password.
+        if self.0.options.hosts.is_foreign(&request) && !self.0.member.needs_token() {
+            return problem(&tonic::Status::permission_denied(FOREIGN));
         }
         let account = Account::new(Arc::clone(&self.0.answers));
         request.extensions_mut().insert(account.clone());

@@ -61,19 +61,27 @@ pub(crate) fn removed_addresses(records: &Records, cluster: u64) -> Vec<String> 
 }
 
 /// Decides about a node that has no reserved id, and has shown no certificate. A member gets all
-/// data, so joining would get around the passwords.
+/// data, so joining would get around the passwords, or the certificates that clients need.
 pub(crate) fn check_joiner(
     access: &Access,
+    demands_certificates: bool,
     records: &Records,
     address: &str,
 ) -> Result<(), String> {
     let mut announced = published(records).into_iter().flat_map(|it| it.peer_ur_ls);
-    if !access.enabled || announced.any(|url| address_of(&url) == address) {
+    let (rule, who) = if access.enabled {
+        ("authentication is enabled", " as root")
+    } else if demands_certificates {
+        ("clients need a certificate", "")
+    } else {
+        return Ok(());
+    };
+    if announced.any(|url| address_of(&url) == address) {
         return Ok(());
     }
     Err(format!(
-        "authentication is enabled, and no member was added at {address}. Run `etcdctl member add` \
-         as root with this member's peer URL, and start it again"
+        "{rule}, and no member was added at {address}. Run `etcdctl member add`{who} with this \
+         member's peer URL, and start it again"
     ))
 }
 
@@ -429,7 +437,7 @@ mod tests {
         update(&member, u64::MAX, &["http://b:1".to_owned()]).await?;
         let mut access = Access::default();
         access.enabled = true;
-        let admits = |address| check_joiner(&access, &member.records(), address).is_ok();
+        let admits = |address| check_joiner(&access, false, &member.records(), address).is_ok();
         assert!(admits("b:1") && !admits("a:1"));
         remove(&member, u64::MAX).await?;
         assert!(!admits("b:1"));

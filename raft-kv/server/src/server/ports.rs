@@ -6,6 +6,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use axum::body::Body;
+use axum::http::header::ORIGIN;
 use axum::http::{Request, Response};
 use raft_node::transport::bind_tcp;
 use tokio::net::TcpStream;
@@ -15,6 +16,7 @@ use tokio::task::JoinSet;
 use super::socket::Socket;
 use super::{NamingAcceptor, NamingHandshake, StartError};
 use crate::grpc::auth::CertificateName;
+use crate::http::hosts::PlainLoopback;
 use crate::http::listener::{Limits, Stream, begins_with_tls, serve, serve_named};
 
 /// Who uses a port, and the flag that sets its addresses.
@@ -124,7 +126,15 @@ impl Serving {
             listener.set_nonblocking(true)?;
             let listener = tokio::net::TcpListener::from_std(listener)?;
             let Some(acceptor) = acceptor else {
-                tasks.spawn(serve(listener, answer.clone(), limits, end()));
+                let (is_loopback, answer) =
+                    (listener.local_addr()?.ip().is_loopback(), answer.clone());
+                let answer = move |mut request: Request<Body>| {
+                    if is_loopback && request.headers().contains_key(ORIGIN) {
+                        request.extensions_mut().insert(PlainLoopback);
+                    }
+                    answer(request)
+                };
+                tasks.spawn(serve(listener, answer, limits, end()));
                 continue;
             };
             let accept = move |stream: TcpStream| split(acceptor(stream));

@@ -131,6 +131,10 @@ pub struct ServeOptions {
     /// Whether a stranger can connect to the peer port in spite of its TLS. With authentication, a
     /// new member must then be added first, as it must without TLS.
     pub admits_any_peer: bool,
+    /// Whether every client needs a certificate. For new members, that counts as authentication.
+    pub demands_client_certificates: bool,
+    /// More host names under which a web page may call the API. `*` allows all.
+    pub host_whitelist: Vec<String>,
     /// Key-value requests that take at least this long are logged.
     pub slow_request: Option<Duration>,
     /// The quota, and the interval between comparisons of hashes.

@@ -15,6 +15,7 @@ use super::ports::{self, Listeners, Serving};
 use super::{ServeOptions, Server, Settings, StartError, directory, has_member, runtime};
 use crate::grpc::middleware::GrpcMiddleware;
 use crate::grpc::routes::services;
+use crate::http::hosts::AllowedHosts;
 use crate::http::router::{Router, RouterOptions};
 use crate::limits::{DEFAULT_CACHE_BYTES, KEPT_ENTRIES, SAVED_BYTES, SEGMENT_BYTES};
 use crate::member::compactor::compact;
@@ -112,7 +113,8 @@ impl Startup {
         let cache_bytes = options.cache_bytes.unwrap_or(DEFAULT_CACHE_BYTES);
         let configure = |node| configure(with_caches(node, cache_bytes, is_nested));
         let checks_peers = options.has_peer_tls && !options.admits_any_peer;
-        let member = start_member(&settings, options.api, checks_peers, configure).await?;
+        let checks = (checks_peers, options.demands_client_certificates);
+        let member = start_member(&settings, options.api, checks, configure).await?;
         if options.has_peer_tls {
             member.set_peer_scheme("https");
         }
@@ -125,6 +127,8 @@ impl Startup {
         if let Some(kept) = settings.compaction {
             tokio::spawn(compact(member.clone(), kept));
         }
+        let own_urls = settings.client_urls.iter().chain(&self.clients.urls);
+        let hosts = AllowedHosts::new(own_urls, options.host_whitelist);
         let publishing = tokio::spawn(publish(member.clone(), settings.name, settings.client_urls));
         // Without a majority, the wait times out, and the task continues in the background.
         let _ = timeout(PUBLISH_TIMEOUT, publishing).await;
@@ -137,6 +141,7 @@ impl Startup {
             slow_request: options.slow_request,
             sampler: options.sampler,
             is_gateway_disabled: options.is_gateway_disabled,
+            hosts,
         };
         let router = Router::with_options(member.clone(), calls.clone(), routing);
         self.router.get_or_init(|| router.clone());
@@ -175,7 +180,7 @@ fn with_caches(node: Builder<State>, bytes: usize, is_nested: bool) -> Builder<S
 async fn start_member<T: Transport>(
     settings: &Settings,
     api: ApiConfig,
-    checks_peers: bool,
+    (checks_peers, checks_clients): (bool, bool),
     configure: impl FnOnce(Builder<State>) -> Builder<State, T>,
 ) -> Result<Member, StartError> {
     let is_new = !has_member(&settings.directory);
@@ -212,7 +217,12 @@ async fn start_member<T: Transport>(
         let (source, users) = (Arc::clone(&running), Arc::clone(&users));
         node = node.screen_unexpected(move |address| {
             let (access, records) = (users.get()?.get(), source.get()?.0.borrow());
-            Some(membership::check_joiner(&access, &records, address))
+            Some(membership::check_joiner(
+                &access,
+                checks_clients,
+                &records,
+                address,
+            ))
         });
     }
     let node = runtime::attach(configure(node).start()).await??;

@@ -142,7 +142,7 @@ pub const SETTINGS: &[Setting] = &[
     value("auth-token-ttl", Essential(&["300"])),
     value("bcrypt-cost", Essential(&["4", "5", "6", "7", "8", "9", "10"])),
     value("cors", Ignored("no web page of another origin may call the API")),
-    value("host-whitelist", Refused("the Host header is not checked, so any name would be accepted. Use TLS, or --enable-grpc-gateway=false", &["*"])),
+    value("host-whitelist", Essential(&["*"])),
 
     // Logs and metrics.
     value("log-level", Works),

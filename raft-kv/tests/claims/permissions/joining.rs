@@ -54,6 +54,27 @@ async fn a_new_address_joins_only_after_member_add() {
 }
 
 #[tokio::test]
+async fn a_store_that_demands_certificates_from_clients_admits_only_added_members() {
+    let sandbox = Sandbox::new();
+    let files = "--cert-file certs/localhost/tls.crt --key-file certs/localhost/tls.key \
+                 --trusted-ca-file certs/ca.crt";
+    let mut first = sandbox.plain("a", files);
+    first.connections = sandbox.connections("certs/client");
+    first.start().await;
+    let mut new = sandbox.plain("x", "--initial-cluster-state existing");
+    new.add_options(&format!(
+        "--initial-cluster x={},a={}",
+        new.peer, first.peer
+    ));
+    is_refused(&mut new).await;
+    new.logged("clients need a certificate").await;
+    crate::admission::add(&first, &new.peer, false)
+        .await
+        .unwrap();
+    new.start().await;
+}
+
+#[tokio::test]
 async fn a_learner_that_is_added_at_cluster_version_1_joins_with_its_id() {
     let sandbox = Sandbox::new();
     let [first, _second, _third] = crate::versions::cluster_at(&sandbox, 1).await;
