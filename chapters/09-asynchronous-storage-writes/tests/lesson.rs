@@ -26,7 +26,7 @@ mod sum;
 
 use channel_node::{Tested, prints_numbers};
 use lesson::processes::Program;
-use lesson::{Cluster, Result, Storage, Subject, claim, ensure, violation};
+use lesson::{Cluster, Result, Storage, Subject, claim, ensure, threads, violation};
 use program::node::{Node, persist};
 use sum::{command, describe};
 
@@ -221,10 +221,9 @@ fn a_thousand_proposals_add_up_with_a_thread_for_each_disk() {
 
 #[test]
 fn on_threads_too_a_promise_waits_for_its_write() {
+    threads::run_if_watched(program::main);
     lesson::given(node);
-    claim("09 A thread for the disk", || {
-        lesson::threads::keep_their_promises(program::threads::demo)
-    });
+    claim("09 A thread for the disk", threads::keep_their_promises);
 }
 
 #[test]

@@ -23,3 +23,8 @@ mod src {
 }
 
 pub use src::*;
+
+/// What `main` does for the only argument with which a test calls it.
+pub fn main() {
+    threads::demo().unwrap();
+}

@@ -104,7 +104,7 @@ fn a_thread_that_sends_before_its_disk_has_written_fails() {
     ];
     let said = [
         "FAILS on threads too a promise waits for its write",
-        "Only `written` may send the messages of a write.",
+        "let only `written` send its messages.",
     ];
     expect_after("09", &edits, &said);
 }

@@ -9,8 +9,7 @@ use raft_kernel::{
 };
 
 use crate::recording::{BROKEN, Event, Recorder};
-use crate::threads::Witness;
-use crate::{violation, watch};
+use crate::{threads, violation, watch};
 
 /// A [`raft_kernel::RawNode`] that watches the loop.
 #[derive(Debug)]
@@ -24,7 +23,6 @@ pub struct RawNode<S> {
     /// The ticks since an asynchronous write has last finished.
     ticks_without_write: u32,
     recorder: Option<Recorder>,
-    witness: Option<Witness>,
 }
 
 #[derive(Debug)]
@@ -53,14 +51,15 @@ impl<S: Storage> RawNode<S> {
             seed: 7,
             ..config.clone()
         };
+        let engine = raft_kernel::RawNode::new(&config, storage)?;
+        threads::attach(config.id);
         Ok(RawNode {
-            engine: raft_kernel::RawNode::new(&config, storage)?,
+            engine,
             is_synchronous: config.storage_writes == StorageWrites::Synchronous,
             work: None,
             offers: AtomicU32::new(0),
             ticks_without_write: 0,
             recorder: Recorder::attach(config.id),
-            witness: Witness::attach(config.id),
         })
     }
 
@@ -108,9 +107,7 @@ impl<S: Storage> RawNode<S> {
         if watch::NEXT_STEP_FAILS.take() {
             return Err(BROKEN);
         }
-        if let Some(witness) = &self.witness {
-            witness.hears(&message);
-        }
+        threads::check(&message);
         if let Some(recorder) = &self.recorder
             && !recorder.step(&message)?
         {

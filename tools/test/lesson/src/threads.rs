@@ -1,64 +1,77 @@
 //! Watches the promises of nodes that run in threads of their own.
+//!
+//! The program chooses its threads and reads its arguments, so it gets a process of its own: the
+//! test program runs itself with the argument `threads`, which also selects the calling test.
 
-use std::cell::RefCell;
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex};
+use std::io::{self, Write};
+use std::process::{self, Command};
+use std::sync::{Mutex, OnceLock};
 
 use raft_kernel::{Message, NodeId};
 
-use crate::{MemoryStorage, Result, promises, skip, watch};
+use crate::failure::Setup;
+use crate::{MemoryStorage, Result, promises, watch};
 
-thread_local! {
-    static WITNESS: RefCell<Option<Witness>> = RefCell::default();
+/// The environment variable that is set in the watched process.
+const WATCHED: &str = "LESSON_WATCHES_THREADS";
+const BROKEN: &str = "broken promise: ";
+const STARTED: &str = "watching a node";
+
+/// The storage of each node. Only the watched process has this.
+static STORAGES: OnceLock<Mutex<BTreeMap<NodeId, MemoryStorage>>> = OnceLock::new();
+
+/// `eprintln!` would be captured.
+fn report(line: &str) {
+    _ = io::stderr().write_all(format!("\n{line}\n").as_bytes());
 }
 
-/// Compares each message that arrives with what its sender has stored by then.
-#[derive(Clone, Debug, Default)]
-pub(crate) struct Witness(Arc<Mutex<Seen>>);
-
-#[derive(Debug, Default)]
-struct Seen {
-    storages: BTreeMap<NodeId, MemoryStorage>,
-    broken_promise: Option<String>,
-}
-
-impl Witness {
-    /// Registers the engine that this thread has just created, if a test is watching.
-    pub(crate) fn attach(id: NodeId) -> Option<Self> {
-        let witness = WITNESS.with_borrow(Clone::clone)?;
+/// Registers the engine that this thread has just created.
+pub(crate) fn attach(id: NodeId) {
+    if let Some(storages) = STORAGES.get() {
         let storage = watch::STORAGE.with_borrow(MemoryStorage::clone);
-        witness.0.lock().unwrap().storages.insert(id, storage);
-        Some(witness)
-    }
-
-    pub(crate) fn hears(&self, message: &Message) {
-        let seen = &mut *self.0.lock().unwrap();
-        let from = message.from;
-        // In a later term, the sender may rightly have replaced what it had promised.
-        if let Some(stored) = seen.storages.get(&from)
-            && let Some(what) = promises::unkept(message, stored)
-            && stored.hard_state().term <= message.term
-        {
-            seen.broken_promise.get_or_insert(format!(
-                "Node {from} sends a message that promises {what}, before its disk has written \
-                 that. Only `written` may send the messages of a write."
-            ));
-        }
+        storages.lock().unwrap().insert(id, storage);
+        report(STARTED);
     }
 }
 
-/// Runs `program`, and fails if one of its nodes promises something that it has not stored.
-pub fn keep_their_promises(program: impl FnOnce() -> Result) -> Result {
-    let witness = Witness::default();
-    WITNESS.set(Some(witness.clone()));
-    let result = program();
-    WITNESS.set(None);
-    let mut seen = witness.0.lock().unwrap();
-    if result.is_ok() && seen.storages.is_empty() {
-        let reason = "the program creates its nodes in other threads";
-        skip("the order of writing and sending on threads", reason);
+/// Compares a message that arrives with what its sender has stored by then.
+pub(crate) fn check(message: &Message) {
+    let from = message.from;
+    let stored = STORAGES.get();
+    // In a later term, the sender may rightly have replaced what it had promised.
+    if let Some(stored) = stored.and_then(|it| it.lock().unwrap().get(&from).cloned())
+        && let Some(what) = promises::unkept(message, &stored)
+        && stored.hard_state().term <= message.term
+    {
+        report(&format!(
+            "{BROKEN}Node {from} sends a message that promises {what}, before its disk has written \
+             that. Hand a write back only after `persist`, and let only `written` send its messages."
+        ));
+        process::exit(1);
     }
-    seen.broken_promise
-        .take()
-        .map_or(result, |why| Err(why.into()))
+}
+
+/// In the watched process, runs the program's `main` and exits.
+pub fn run_if_watched<T>(main: impl FnOnce() -> T) {
+    if std::env::var_os(WATCHED).is_some() {
+        STORAGES.get_or_init(Mutex::default);
+        main();
+        process::exit(0);
+    }
+}
+
+/// Runs `threads`, and fails if a node promises something that it has not stored. The calling test
+/// must have that word in its name, and begin with [`run_if_watched`].
+pub fn keep_their_promises() -> Result {
+    let mut command = Command::new(std::env::current_exe()?);
+    command.arg("threads").env(WATCHED, "1");
+    let (code, _, said) = harness::run(command, "");
+    if let Some(why) = said.lines().find_map(|it| it.strip_prefix(BROKEN)) {
+        return Err(why.into());
+    }
+    if code != Some(0) || !said.contains(STARTED) {
+        return Err(Setup("`threads` fails, or starts no node.".to_owned()).into());
+    }
+    Ok(())
 }
