@@ -200,7 +200,9 @@ pub(crate) fn create_member(
         }
         _ => options.cluster.is_some(),
     };
-    jump::defer(&mut state, jumps);
+    if jumps {
+        jump::defer(&mut state);
+    }
     let created = match &options.cluster {
         Some(cluster) => backup::create_member_of(cluster, state, member).map(Some),
         None => backup::create_member(state, member).map(|()| None),

@@ -82,6 +82,10 @@ async fn a_backup_restored_with_the_same_list_on_every_host_starts_in_any_order(
     }
 
     c.spawn();
+    c.logged("waiting for a majority of the restored").await;
+    for (path, status) in [("/health?serializable=true", 200), ("/health", 503)] {
+        assert_eq!(c.probe(path).await.unwrap().0, status, "{path}");
+    }
     b.start().await;
     let bumped = b.put("size", "7").await - 1;
     assert!(bumped > seen, "{bumped}");

@@ -57,9 +57,9 @@ pub fn default_bump(revision: Revision) -> io::Result<u64> {
     Ok(bump.cast_unsigned())
 }
 
-/// Sets whether a cluster that begins with this state jumps when it starts.
-pub fn defer(state: &mut State, jumps: bool) {
-    let value = jumps.then(|| state.revision().to_string().into());
+/// Makes a cluster that begins with this state jump when it starts.
+pub fn defer(state: &mut State) {
+    let value = Some(state.revision().to_string().into());
     state.apply(Command::Extra(RecordUpdate {
         expected: Vec::new(),
         changes: vec![(JUMP_RECORD.to_owned(), value)],
@@ -99,4 +99,23 @@ pub(crate) async fn finish(node: &Node<State>) -> Result<(), Status> {
         }
     }
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_first_jump_counts_and_each_is_saved_at_once() {
+        let directory = tempfile::tempdir().unwrap();
+        let (mut state, _) = State::open(directory.path()).unwrap();
+        defer(&mut state);
+        for revision in [100, 200] {
+            state.apply(Command::Jump(revision));
+            assert_eq!(state.revision(), 100);
+            assert!(state.wants_save());
+            state.save(&[]).unwrap();
+            assert!(!state.wants_save());
+        }
+    }
 }

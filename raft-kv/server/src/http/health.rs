@@ -139,6 +139,11 @@ pub(super) fn report(result: Result<(), &str>) -> Response {
     }
 }
 
+/// Whether the query of `/health` asks about this member alone.
+pub(super) fn is_local(query: &str) -> bool {
+    query.split('&').any(|it| it == "serializable=true")
+}
+
 /// Reports whether this member can serve clients. With `exclude=NOSPACE` in the query, the
 /// `NOSPACE` alarm is ignored. With `serializable=true`, the check needs no leader and no
 /// quorum.
@@ -151,7 +156,7 @@ pub(super) async fn health(member: &Member, query: &str) -> Response {
             AlarmType::try_from(alarm.alarm).map_or("UNKNOWN", |alarm| alarm.as_str_name())
         })
         .find(|alarm| !has(&format!("exclude={alarm}")));
-    let is_local = has("serializable=true");
+    let is_local = is_local(query);
     let why = if let Some(fault) = member.watchdog().fault() {
         format!("ALARM CORRUPT: {fault}")
     } else if let Some(alarm) = alarm {

@@ -146,6 +146,8 @@ pub struct State {
     activity: Activity,
     /// The sender in the header of the entry that is about to be applied.
     sender: Sender,
+    /// Whether a restart would replay a [`Command::Jump`], which older programs cannot read.
+    has_unsaved_jump: bool,
 }
 
 impl State {
@@ -184,6 +186,7 @@ impl State {
             checkpoint: Checkpoint::default(),
             activity: Activity::default(),
             sender: Sender::Member,
+            has_unsaved_jump: false,
         })
     }
 
@@ -285,6 +288,7 @@ impl State {
             (_, Action::Store(command)) => self.apply_to_store(command),
             (_, Action::Records(update)) => Output::Extra(self.change(&update)),
             (_, Action::Jump(revision)) => {
+                self.has_unsaved_jump = true;
                 let result = self.change(&jump::end(self.store.revision()));
                 if result == RecordUpdateResult::Yes {
                     self.store.jump_to(revision);
@@ -410,6 +414,7 @@ impl Machine for State {
             checkpoint: Checkpoint::default(),
             activity: Activity::default(),
             sender: Sender::Member,
+            has_unsaved_jump: false,
         }
     }
 
@@ -464,11 +469,11 @@ impl Machine for State {
 
     fn save(&mut self, note: &[u8]) -> io::Result<bool> {
         let _timer = self.activity.saves.start_timer();
-        Machine::save(&mut self.store, note)
+        Machine::save(&mut self.store, note).inspect(|_| self.has_unsaved_jump = false)
     }
 
     fn wants_save(&self) -> bool {
-        self.store.wants_save()
+        self.has_unsaved_jump || self.store.wants_save()
     }
 
     fn space_to_restore(image: Image) -> io::Result<Option<u64>> {

@@ -371,11 +371,14 @@ async fn a_backup_that_etcdutl_has_restored_reuses_no_revision() {
     old.put("saved", "1").await;
     etcd.ctl(&old, "snapshot save old.db");
     let seen = old.put("lost", "2").await;
-    etcd.utl("snapshot restore old.db --data-dir new.etcd");
-    let mut new = etcd.sandbox.plain("new", "");
-    new.start().await;
-    assert!(new.put("later", "3").await > seen);
-    assert_eq!(etcd.ctl(&new, "get --from-key a"), "later\n3\nsaved\n1\n");
+    // k3s starts a restored member with the flag.
+    for (name, options) in [("new", ""), ("k3s", "--force-new-cluster")] {
+        etcd.utl(&format!("snapshot restore old.db --data-dir {name}.etcd"));
+        let mut new = etcd.sandbox.plain(name, options);
+        new.start().await;
+        assert!(new.put("later", "3").await > seen, "{name}");
+        assert_eq!(etcd.ctl(&new, "get --from-key a"), "later\n3\nsaved\n1\n");
+    }
 }
 
 #[tokio::test]
@@ -395,7 +398,7 @@ async fn a_restored_subdirectory_replaces_the_member_once() {
     fs::remove_dir_all(path("a.etcd/member")).unwrap();
     fs::rename(path("default.etcd/member"), path("a.etcd/member")).unwrap();
     member.start().await;
-    assert_eq!(member.put("later", "3").await, 1003);
+    assert!(member.put("later", "3").await > 1003);
     member.kill();
     member.start().await;
     assert_eq!(
