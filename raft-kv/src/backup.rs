@@ -8,9 +8,9 @@ use std::fs::{self, File};
 use std::io::{self, BufRead, Read};
 use std::path::{Path, PathBuf};
 
-use raft_kv_server::backup::{self, HashCheck, InitialCluster, Origin, jump};
+use raft_kv_server::backup::{self, HashCheck, InitialCluster, Origin};
 use raft_kv_server::formats::member_directory;
-use raft_kv_server::state::State;
+use raft_kv_server::state::{State, jump};
 use raft_kv_store::api::{Keys, Range, Revision};
 use raft_kv_store::{bump_revision, snapshot_revision};
 use raft_node::Machine;

@@ -80,7 +80,6 @@ use raft_kernel::{Index, NodeId};
 use serde::{Deserialize, Serialize};
 
 use crate::digest::Digest;
-use crate::store::evidence::Differing;
 
 /// What a node does about diverging states. See
 /// [`Builder::on_divergence`](crate::Builder::on_divergence).
@@ -190,6 +189,9 @@ impl Comparison {
 fn is_half_of(count: usize, voters: &[NodeId]) -> bool {
     count > 0 && 2 * count >= voters.len()
 }
+
+/// The members whose states differ from this node's, and the description of the divergence.
+pub(crate) type Differing = (BTreeSet<NodeId>, String);
 
 /// What a node has learned from comparisons.
 #[derive(Debug, Default)]

@@ -96,7 +96,7 @@ pub(crate) const ALARMS_RECORD: &str = "alarms";
 /// Asks all members to hash their data. The value is 8 random bytes that identify the round.
 pub(crate) const ROUND_RECORD: &str = "hash-round";
 
-/// The revision of a restored state, in decimal, until the cluster has [jumped](crate::backup::jump).
+/// The revision of a restored state, in decimal, until the cluster has [jumped](crate::state::jump).
 pub(crate) const JUMP_RECORD: &str = "jump-pending";
 
 /// The default quota of this cluster, as a decimal number of bytes.

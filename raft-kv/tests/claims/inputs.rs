@@ -54,8 +54,7 @@ async fn any_other_unknown_variable_gets_a_warning() {
         ETCD_SERVICE_HOST=hush
         ETCD_DISCOVERY_PORT_2379_TCP=hush
         ETCD_DISCOVERY_FALLBACK=proxy
-        ETCD_PROXY=off
-        ETCD_HOST_WHITELIST=*";
+        ETCD_PROXY=off";
     let known = "ETCD_CERT_FILE=
         ETCD_INITIAL_CLUSTER=
         ETCD_CLIENT_CRL_FILE=
@@ -63,6 +62,7 @@ async fn any_other_unknown_variable_gets_a_warning() {
         ETCD_CLIENT_CERT_AUTH=false
         ETCD_PEER_CLIENT_CERT_AUTH=0
         ETCD_SNAPSHOT_COUNT=100
+        ETCD_HOST_WHITELIST=*
         ETCDCTL_API=3";
     let sandbox = Sandbox::new();
     let mut member = with_environment(&sandbox, "a", &format!("{unknown}\n{known}"));

@@ -3,16 +3,15 @@
 //! A node runs without them, so a file that is damaged, or that belongs to an earlier node in the
 //! same directory, counts as none.
 
-use std::collections::BTreeSet;
 use std::path::Path;
 
-use raft_kernel::NodeId;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use super::value_file::ValueFile;
 use super::{Identity, StoreError};
 use crate::disk::{Directory, RealDirectory};
+use crate::divergence::Differing;
 
 const TERMS: ValueFile = ValueFile {
     name: "terms",
@@ -27,9 +26,6 @@ const DIVERGED: ValueFile = ValueFile {
     magic: *b"RSRDIVG1",
     remedy: "It is ignored",
 };
-
-/// The members whose states differ from this node's, and the description of the divergence.
-pub(crate) type Differing = (BTreeSet<NodeId>, String);
 
 /// These files of one node.
 #[derive(Clone)]

@@ -15,7 +15,6 @@ mod bolt;
 mod cluster;
 mod export;
 mod import;
-pub mod jump;
 mod schema;
 #[cfg(test)]
 mod tests;

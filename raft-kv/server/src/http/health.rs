@@ -177,6 +177,11 @@ pub(super) async fn health(member: &Member, query: &str) -> Response {
             Err(_) => "RANGE ERROR:etcdserver: request timed out".to_owned(),
         }
     };
+    verdict(&why)
+}
+
+/// The answer of `/health`. `why` is empty if the member is healthy.
+pub(super) fn verdict(why: &str) -> Response {
     let is_healthy = why.is_empty();
     let health = json!({ "health": is_healthy.to_string(), "reason": why });
     let status = if is_healthy {

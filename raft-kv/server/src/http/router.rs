@@ -111,7 +111,7 @@ impl Router {
             (_, None) if probe.is_some_and(|probe| probe.is_liveness) => health::report(Ok(())),
             // Older versions of kubeadm use this as their liveness probe.
             ("/health", None) if health::is_local(request.uri().query().unwrap_or_default()) => {
-                health::report(Ok(()))
+                health::verdict("")
             }
             (_, None) => health::report(Err("the member is starting")),
         }

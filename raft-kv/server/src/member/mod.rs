@@ -77,7 +77,7 @@ impl From<Arc<Shared>> for Member {
 impl Member {
     /// Wraps a running node. The node should have been built with [`REQUEST_TIMEOUT`](crate::limits::REQUEST_TIMEOUT). Waits until
     /// the node has applied the entries that it knows to be committed. That needs no quorum,
-    /// unless a restored cluster has yet to [raise its revision](crate::backup::jump).
+    /// unless a restored cluster has yet to [raise its revision](crate::state::jump).
     ///
     /// # Errors
     /// Fails if the node has stopped.
@@ -94,7 +94,7 @@ impl Member {
         let checked = config.check();
         checked.map_err(|error| Status::invalid_argument(error.to_string()))?;
         replayed(&node).await?;
-        crate::backup::jump::finish(&node).await?;
+        crate::state::jump::finish(&node).await?;
         let handles = node.read_stale(|state| {
             let shared = (
                 state.clocks(),

@@ -13,6 +13,7 @@ pub(crate) mod checked;
 pub(crate) mod checkpoint;
 pub(crate) mod clocks;
 pub(crate) mod entry;
+pub mod jump;
 pub(crate) mod leases;
 
 use std::collections::BTreeMap;
@@ -34,7 +35,6 @@ use self::checkpoint::Checkpoint;
 use self::entry::{Action, Entry, Sender};
 pub use self::leases::{LeaseCommand, LeaseOutput};
 use self::leases::{Leases, SharedClocks};
-use crate::backup::jump;
 use crate::formats::{
     AUTH_RECORD, CARRIED_PREFIX, HEADERS_SINCE_VERSION, LEASES_RECORD, LIMITS_SINCE_VERSION,
     NAMES_RECORD, RAISED_LIMITS_SINCE_VERSION,
@@ -63,7 +63,7 @@ pub enum Command {
     /// A change by a client whose token has not been checked. It has no effect if authentication is
     /// enabled. From cluster version 4 on, members say this in the entry's header instead.
     Unauthenticated(Change),
-    /// Raises the revision of a restored cluster, if it still [has to](crate::backup::jump).
+    /// Raises the revision of a restored cluster, if it still [has to](jump).
     Jump(api::Revision),
 }
 

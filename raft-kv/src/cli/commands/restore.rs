@@ -5,8 +5,8 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use clap::ArgAction;
-use raft_kv_server::backup::jump::LONG_REVISION;
 use raft_kv_server::backup::{HashCheck, InitialCluster, Origin};
+use raft_kv_server::state::jump::LONG_REVISION;
 use raft_node::address::{AddressError, host_and_port};
 
 use crate::backup::{self, CUT_OFF, Report, RestoreOptions};
