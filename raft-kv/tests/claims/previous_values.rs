@@ -1,4 +1,4 @@
-//! A watch with `prev_kv` gets every previous value, or is cancelled with a reason.
+//! A watch with `prev_kv` gets every previous value that still exists, or is cancelled with a reason.
 
 use pb::kv_client::KvClient;
 use pb::request_op::Request;
@@ -94,7 +94,7 @@ async fn a_huge_deletion_cancels_only_the_watches_that_would_miss_previous_value
 }
 
 #[tokio::test]
-async fn a_watch_at_the_compacted_revision_is_cancelled_only_if_it_needs_a_compacted_value() {
+async fn an_event_at_the_compacted_revision_comes_without_its_previous_value() {
     let sandbox = Sandbox::new();
     let member = sandbox.member("a", "").await;
     let compact = async |revision| {
@@ -113,7 +113,7 @@ async fn a_watch_at_the_compacted_revision_is_cancelled_only_if_it_needs_a_compa
 
     compact(changed).await;
     let mut answers = watch(&member, with_previous(changed)).await;
-    is_cancelled(&mut answers, last, "have been compacted").await;
+    assert_eq!(have_previous(&mut answers, 2).await, [false, true]);
     let mut answers = watch(&member, with_previous(last)).await;
     assert_eq!(have_previous(&mut answers, 1).await, [true]);
     let mut bare = with_previous(changed);

@@ -162,11 +162,14 @@ impl Options {
         }
     }
 
-    /// The first revision in which the client would miss a previous value that it has asked for.
-    fn first_incomplete(&self, events: &[Event]) -> Option<Revision> {
+    /// The first revision in which the client would miss a previous value that it has asked for, and
+    /// that still exists. As in etcd, an event comes without one that has been compacted.
+    fn first_incomplete(&self, events: &[Event], member: &Member) -> Option<Revision> {
         if !self.prev_kv || !events.iter().any(Event::lacks_previous) {
             return None;
         }
+        let view = member.reader().view().ok();
+        let compacted = view.and_then(|view| view.compacted()).unwrap_or(0);
         // A transaction can create a key and change it again. Such a key has no previous value.
         let mut created = HashSet::new();
         events.iter().find_map(|event| {
@@ -174,7 +177,7 @@ impl Options {
             if event.kv.version == 1 {
                 created.insert(change);
             }
-            let is_missed = self.wants(event) && event.lacks_previous();
+            let is_missed = self.wants(event) && event.lacks_previous() && change.0 > compacted;
             (is_missed && !created.contains(&change)).then_some(change.0)
         })
     }
@@ -385,7 +388,9 @@ impl Client {
         match news {
             News::Events(watch, mut events) => {
                 let options = self.options.get(&watch);
-                let Some(revision) = options.and_then(|it| it.first_incomplete(&events)) else {
+                let Some(revision) =
+                    options.and_then(|it| it.first_incomplete(&events, &self.member))
+                else {
                     return self.send_events(watch, events).await;
                 };
                 events.retain(|event| event.kv.mod_revision < revision);
@@ -404,17 +409,12 @@ impl Client {
     /// caller would resume at the same revision forever.
     async fn cancel_incomplete(&mut self, watch: WatchId, revision: Revision) -> Result<(), End> {
         self.events.cancel(watch);
-        let view = self.member.reader().view().ok();
-        let compacted = view.and_then(|view| view.compacted()).unwrap_or(0);
-        let mut why = format!("the previous values of revision {revision} ");
-        if revision <= compacted {
-            why += "have been compacted";
-        } else {
-            why += "are larger than 64 MiB. Change fewer keys at a time";
-            limit_log::reached("answer_bytes", format_args!("cancelled a watch: {why}"));
-        }
-        let next = compacted.max(revision + 1);
-        self.send_compacted(watch, next, format!("etcdserver: {why}"))
+        let why = format!(
+            "the previous values of revision {revision} are larger than 64 MiB. Change fewer keys \
+             at a time"
+        );
+        limit_log::reached("answer_bytes", format_args!("cancelled a watch: {why}"));
+        self.send_compacted(watch, revision + 1, format!("etcdserver: {why}"))
             .await
     }
 
