@@ -15,6 +15,16 @@ pub fn too_large() -> Status {
     Status::invalid_argument("etcdserver: request is too large")
 }
 
+/// The error for a request that finds no room among those in progress.
+pub(crate) fn too_many_requests() -> Status {
+    reached(
+        "requests",
+        "refused a request, because too many are in progress. Check that a majority is running \
+         and that its disks keep up, or let the clients send fewer at a time",
+    );
+    Status::resource_exhausted("etcdserver: too many requests")
+}
+
 /// The member knows no leader.
 pub fn no_leader() -> Status {
     Status::unavailable("etcdserver: no leader")
@@ -120,9 +130,7 @@ pub fn from_node(error: raft_node::Error) -> Status {
     match reason {
         Reason::NoLeader | Reason::TooSlow => timed_out(),
         Reason::TooLarge(_) => too_large(),
-        Reason::TooMany(_) | Reason::TooMuch(_) => {
-            Status::resource_exhausted("etcdserver: too many requests")
-        }
+        Reason::TooMany(_) | Reason::TooMuch(_) => too_many_requests(),
         // This node's session expired, so the node cannot know the outcome.
         Reason::SessionEnded => Status::unavailable(
             "etcdserver: request timed out, possibly due to previous leader failure",

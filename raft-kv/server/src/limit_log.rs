@@ -13,7 +13,7 @@ const QUIET: Duration = Duration::from_secs(60);
 
 /// The limits whose counters are published while they are still 0. Prometheus does not see an
 /// increase in the first sample of a counter.
-const PUBLISHED: [&str; 16] = [
+const PUBLISHED: [&str; 17] = [
     "answer_bytes",
     "answer_memory",
     "connections",
@@ -23,6 +23,7 @@ const PUBLISHED: [&str; 16] = [
     "peer_handshakes",
     "records",
     "request_bytes",
+    "requests",
     "slow_reader",
     "streams",
     "tokens",

@@ -152,6 +152,16 @@ pub const MIN_BACKUP_RATE: u64 = 128 << 10;
 /// The maximum number of hashes in progress. Each takes a thread, and keeps a processor busy.
 pub const MAX_SCANS: u32 = 2;
 
+/// The size up to which a write never waits for others, in bytes. The node takes 4096 commands at
+/// a time, so these leave room for [`RUNNING_WRITES`].
+pub const SMALL_WRITE: u32 = 4 << 10;
+
+/// The total size of the larger writes that a member proposes at a time, in bytes.
+pub const RUNNING_WRITES: u32 = 40 << 20;
+
+/// The total size of those, and of the ones that wait for them, in bytes.
+pub const QUEUED_WRITES: u32 = 512 << 20;
+
 /// How long a backup or a hash waits for others of its kind before it is refused.
 pub const QUEUE_TIMEOUT: Duration = Duration::from_secs(10);
 

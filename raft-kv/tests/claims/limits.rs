@@ -5,7 +5,7 @@ use raft_kv_server::proto::etcdserverpb::request_op::Request;
 use raft_kv_server::proto::etcdserverpb::{Compare, RangeRequest, RequestOp, TxnRequest};
 use tonic::Code;
 
-use crate::support::{Sandbox, put};
+use crate::support::{Sandbox, put, until};
 use crate::versions::cluster_at;
 
 /// A transaction with one put, followed by `count` copies of `request`.
@@ -58,4 +58,38 @@ async fn transactions_that_read_too_much_are_refused_at_every_cluster_version() 
         member.start().await;
         assert_eq!(member.put("after", "1").await, revision + 1);
     }
+}
+
+#[tokio::test]
+async fn a_burst_of_large_puts_waits_for_a_quorum() {
+    let sandbox = Sandbox::new();
+    // The long election timeout also makes requests wait longer.
+    let mut first = sandbox.plain("a", "--election-timeout 20000");
+    first.start().await;
+    let mut second = sandbox.plain(
+        "b",
+        &format!("--election-timeout 20000 --join {}", first.client),
+    );
+    second.start().await;
+    until("a second voter", async || {
+        let page = second.probe("/readyz").await.ok();
+        page.filter(|(status, _)| *status == 200)
+    })
+    .await;
+    second.signal("STOP");
+    let large = put("large", &"x".repeat(1_400_000));
+    let puts = (0..60).map(|_| {
+        let (mut client, large) = (KvClient::new(first.channel()), large.clone());
+        async move { client.put(large).await.map(drop).map_err(|it| it.code()) }
+    });
+    let puts: tokio::task::JoinSet<_> = puts.collect();
+    until("all puts to arrive", async || {
+        let bytes = first
+            .metric("etcd_network_client_grpc_received_bytes_total")
+            .await;
+        bytes.filter(|bytes| *bytes > 84e6)
+    })
+    .await;
+    second.signal("CONT");
+    assert_eq!(puts.join_all().await, [Ok(()); 60]);
 }

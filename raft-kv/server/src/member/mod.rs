@@ -8,6 +8,7 @@ pub(crate) mod origin;
 mod peer_urls;
 pub mod tokens;
 pub mod watchdog;
+mod write_queue;
 
 use std::hash::{BuildHasher, RandomState};
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
@@ -25,6 +26,7 @@ use self::leases::Queues;
 use self::origin::Origin;
 use self::tokens::Tokens;
 use self::watchdog::Watchdog;
+use self::write_queue::WriteQueue;
 use crate::errors;
 use crate::limits::MAX_LEASES;
 use crate::metrics::Activity;
@@ -63,6 +65,7 @@ pub(crate) struct Shared {
     has_caught_up: AtomicBool,
     version: Arc<AtomicU32>,
     lease_queues: Queues,
+    write_queue: WriteQueue,
     peer_scheme: OnceLock<&'static str>,
     watchdog: Watchdog,
 }
@@ -123,6 +126,7 @@ impl Member {
             has_caught_up: AtomicBool::new(false),
             version,
             lease_queues: Queues::start(weak),
+            write_queue: WriteQueue::default(),
             peer_scheme: OnceLock::new(),
             watchdog: Watchdog::default(),
         });
@@ -195,6 +199,8 @@ impl Member {
         if matches!(command, api::Command::Grant(..)) && self.clocks().count() >= MAX_LEASES {
             return Err(errors::too_many_leases());
         }
+        let patience = self.config().request_timeout();
+        let _place = self.shared.write_queue.enter(&command, patience).await?;
         let outcome = match self.propose(Command::Store(command)).await? {
             Output::Store(outcome) => outcome,
             // The refusal of the cluster versions 2 and 3.
