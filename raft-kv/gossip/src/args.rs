@@ -7,6 +7,7 @@ use clap::Parser;
 use humantime::parse_duration;
 
 use crate::Zone;
+use crate::listing::Listing;
 use crate::repair::{Policy, Step};
 use crate::source::Source;
 
@@ -54,12 +55,21 @@ pub struct Args {
 
     #[arg(skip)]
     pub(crate) election_timeout: Duration,
+
+    #[arg(skip)]
+    pub(crate) listing: Listing,
 }
 
 impl Args {
     /// Whether `--discover` was given.
     pub fn discovers(&self) -> bool {
         !self.discover.is_empty()
+    }
+
+    /// Whether `--discover` lists a node with this peer address. Returns `None` until the gossip that
+    /// runs with these options, or with a clone of them, has looked again.
+    pub fn lists(&self, address: &str) -> Option<bool> {
+        self.listing.contains(address)
     }
 
     /// Makes discovery wait longer for distant nodes: for half of this time, and at least 500 ms.

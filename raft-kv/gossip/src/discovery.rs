@@ -92,7 +92,7 @@ impl Args {
     /// may miss members that start later.
     ///
     /// The search also runs while `node` is not connected to a majority of the listed nodes, because
-    /// those may belong to another cluster.
+    /// those may belong to another cluster, and when somebody asks whether it [lists](Args::lists) one.
     pub(crate) async fn rediscover<M: Machine>(self, wire: Wire, own: SocketAddr, node: Node<M>) {
         let mut listed = usize::MAX;
         while self.discovers()
@@ -109,6 +109,11 @@ impl Args {
                 {
                     node.contact(address);
                 }
+            }
+            let questions = self.listing.questions();
+            if !questions.is_empty() {
+                let peers = self.search(&wire, own).await.peers;
+                self.listing.answer(&questions, &peers);
             }
             sleep(self.gossip_period).await;
         }

@@ -30,6 +30,7 @@ mod args;
 mod commands;
 mod discovery;
 mod error;
+mod listing;
 pub mod repair;
 mod report;
 pub mod simulation;

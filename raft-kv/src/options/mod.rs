@@ -16,6 +16,7 @@ mod tls;
 mod values;
 
 use std::path::PathBuf;
+use std::sync::Arc;
 
 use raft_kv_server::server::Settings;
 
@@ -148,6 +149,9 @@ impl Options {
         self.auth
             .apply(&mut plan.serve)
             .map_err(|why| OptionsError::AuthToken(why.to_string()))?;
+        if let Some(gossip) = gossip.clone() {
+            plan.serve.expects_peer = Some(Arc::new(move |address| gossip.lists(address)));
+        }
         plan.gossip = gossip;
         plan.tls = tls;
         plan.serve.watchdog = Some((&self.maintenance).into());

@@ -45,7 +45,9 @@ pub use cluster::Cluster;
 pub use directory::{DirectoryError, has_etcd_data, has_member, stored_members};
 pub use error::StartError;
 use ports::Serving;
-pub use settings::{Acceptor, Handshake, NamingAcceptor, NamingHandshake, ServeOptions, Settings};
+pub use settings::{
+    Acceptor, ExpectsPeer, Handshake, NamingAcceptor, NamingHandshake, ServeOptions, Settings,
+};
 pub use startup::Startup;
 
 /// How long shutdown waits for reads that are in progress.

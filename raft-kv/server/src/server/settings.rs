@@ -93,6 +93,9 @@ pub type NamingAcceptor = Arc<dyn Fn(TcpStream) -> NamingHandshake + Send + Sync
 pub type NamingHandshake =
     Pin<Box<dyn Future<Output = io::Result<(Box<dyn Stream>, Option<CertificateName>)>> + Send>>;
 
+/// See [`ServeOptions::expects_peer`].
+pub type ExpectsPeer = Arc<dyn Fn(&str) -> Option<bool> + Send + Sync>;
+
 /// How a member serves and is monitored. By default, it has no TLS, metrics port or quota.
 #[derive(Default)]
 #[non_exhaustive]
@@ -133,6 +136,9 @@ pub struct ServeOptions {
     pub admits_any_peer: bool,
     /// Whether every client needs a certificate. For new members, that counts as authentication.
     pub demands_client_certificates: bool,
+    /// Lets more addresses join without `member add`, unless they were removed. A node waits while
+    /// this returns `None`. It must not block.
+    pub expects_peer: Option<ExpectsPeer>,
     /// More host names under which a web page may call the API. `*` allows all.
     pub host_whitelist: Vec<String>,
     /// Key-value requests that take at least this long are logged.

@@ -11,6 +11,7 @@ use raft_node::{Builder, Node, StopKind};
 use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
 
+use super::ExpectsPeer;
 use super::ports::{self, Listeners, Serving};
 use super::{ServeOptions, Server, Settings, StartError, directory, has_member, runtime};
 use crate::grpc::middleware::GrpcMiddleware;
@@ -113,8 +114,9 @@ impl Startup {
         let cache_bytes = options.cache_bytes.unwrap_or(DEFAULT_CACHE_BYTES);
         let configure = |node| configure(with_caches(node, cache_bytes, is_nested));
         let checks_peers = options.has_peer_tls && !options.admits_any_peer;
-        let checks = (checks_peers, options.demands_client_certificates);
-        let member = start_member(&settings, options.api, checks, configure).await?;
+        let screen = (options.demands_client_certificates, options.expects_peer);
+        let screen = (!checks_peers).then_some(screen);
+        let member = start_member(&settings, options.api, screen, configure).await?;
         if options.has_peer_tls {
             member.set_peer_scheme("https");
         }
@@ -180,7 +182,7 @@ fn with_caches(node: Builder<State>, bytes: usize, is_nested: bool) -> Builder<S
 async fn start_member<T: Transport>(
     settings: &Settings,
     api: ApiConfig,
-    (checks_peers, checks_clients): (bool, bool),
+    screen: Option<(bool, Option<ExpectsPeer>)>,
     configure: impl FnOnce(Builder<State>) -> Builder<State, T>,
 ) -> Result<Member, StartError> {
     let is_new = !has_member(&settings.directory);
@@ -213,16 +215,19 @@ async fn start_member<T: Transport>(
         membership::updated_address(&records.borrow(), *cluster, address)
     });
     let users = Arc::new(OnceLock::<SharedAccess>::new());
-    if !checks_peers {
+    if let Some((checks_clients, expects_peer)) = screen {
         let (source, users) = (Arc::clone(&running), Arc::clone(&users));
         node = node.screen_unexpected(move |address| {
-            let (access, records) = (users.get()?.get(), source.get()?.0.borrow());
-            Some(membership::check_joiner(
-                &access,
-                checks_clients,
-                &records,
-                address,
-            ))
+            let (access, (records, cluster)) = (users.get()?.get(), source.get()?);
+            let records = records.borrow().clone();
+            let verdict = membership::check_joiner(&access, checks_clients, &records, address);
+            let removed = membership::removed_addresses(&records, *cluster);
+            match &expects_peer {
+                Some(expects) if verdict.is_err() && !removed.iter().any(|it| it == address) => {
+                    Some(if expects(address)? { Ok(()) } else { verdict })
+                }
+                _ => Some(verdict),
+            }
         });
     }
     let node = runtime::attach(configure(node).start()).await??;

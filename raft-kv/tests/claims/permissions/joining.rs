@@ -190,3 +190,35 @@ async fn discovery_needs_member_add_only_for_a_new_address() {
     wipe(&sandbox, "b");
     joins(&mut second).await;
 }
+
+#[tokio::test]
+async fn a_host_that_is_listed_later_joins_unless_it_was_removed() {
+    let sandbox = Sandbox::new();
+    let [mut a, mut b, mut c] =
+        ["a", "b", "c"].map(|it| sandbox.plain(it, "--discover file:peers"));
+    let list = |peers: &[&String]| {
+        let lines: Vec<_> = peers.iter().map(|it| it.as_str()).collect();
+        std::fs::write(sandbox.path("peers"), lines.join("\n")).unwrap();
+    };
+    list(&[&a.peer]);
+    a.spawn();
+    a.logged("no cluster found yet").await;
+    sandbox.run("init --discover file:peers").unwrap();
+    until("a read", async || a.all_at(0).await.ok()).await;
+    lock(&a).await;
+    list(&[&a.peer, &b.peer]);
+    joins(&mut b).await;
+
+    let token = log_in(&a, "root").await;
+    let remove = request(pb::MemberRemoveRequest { id: 2 }, Some(&token));
+    let mut client = ClusterClient::new(a.channel());
+    client.member_remove(remove).await.unwrap();
+    b.kill();
+    wipe(&sandbox, "b");
+    b.options = b
+        .options
+        .replace("--discover file:peers", &format!("--join {}", a.client));
+    is_refused(&mut b).await;
+    list(&[&a.peer, &b.peer, &c.peer]);
+    joins(&mut c).await;
+}
