@@ -50,6 +50,10 @@ impl Gossip {
             args.clone()
                 .rediscover(socket.wire.clone(), socket.address, node.clone()),
         );
+        tasks.spawn(
+            args.clone()
+                .answer_listing(socket.wire.clone(), socket.address),
+        );
         let agent = Agent {
             swim: Swim::new(node.id(), zone, period, random()),
             cluster: node.cluster(),

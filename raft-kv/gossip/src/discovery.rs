@@ -92,7 +92,7 @@ impl Args {
     /// may miss members that start later.
     ///
     /// The search also runs while `node` is not connected to a majority of the listed nodes, because
-    /// those may belong to another cluster, and when somebody asks whether it [lists](Args::lists) one.
+    /// those may belong to another cluster.
     pub(crate) async fn rediscover<M: Machine>(self, wire: Wire, own: SocketAddr, node: Node<M>) {
         let mut listed = usize::MAX;
         while self.discovers()
@@ -110,18 +110,30 @@ impl Args {
                     node.contact(address);
                 }
             }
-            let questions = self.listing.questions();
-            if !questions.is_empty() {
-                let peers = self.search(&wire, own).await.peers;
-                self.listing.answer(&questions, &peers);
-            }
             sleep(self.gossip_period).await;
         }
     }
 
+    /// Answers the calls of [`lists`](Args::lists), until the future is dropped.
+    pub(crate) async fn answer_listing(self, wire: Wire, own: SocketAddr) {
+        let look_up = || async {
+            let limit = ROUND + self.round();
+            let (hosts, _) =
+                hosts(&self.discover, Some(own), Attempt::Repeated, &wire, limit).await;
+            let addresses = hosts.values().flatten().map(SocketAddr::to_string);
+            addresses.chain(hosts.keys().cloned()).collect()
+        };
+        self.listing.answer(look_up).await;
+    }
+
+    /// How long one round of queries waits for answers.
+    fn round(&self) -> Duration {
+        ROUND.max(self.election_timeout / 2)
+    }
+
     /// Runs one round of queries to the nodes listed by `--discover`.
     async fn search(&self, wire: &Wire, own: SocketAddr) -> Found {
-        let round = ROUND.max(self.election_timeout / 2);
+        let round = self.round();
         let (hosts, problems) = hosts(
             &self.discover,
             Some(own),

@@ -41,7 +41,9 @@ pub(super) async fn sample(scrape: &mut Scrape, member: &Member, directory: Opti
         scrape.add(catalog::PEER_FAILURES, &peer, traffic.send_failures());
         scrape.add_times(catalog::PEER_ROUND_TRIP, &peer, traffic.round_trips());
     }
-    scrape.add_counters(&member.node().counters());
+    let mut counters = member.node().counters();
+    counters.proposals_failed += member.refused_writes();
+    scrape.add_counters(&counters);
     member.activity().add_to(scrape);
     scrape.add_memory();
     scrape.add_process();

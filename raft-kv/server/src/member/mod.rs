@@ -144,6 +144,11 @@ impl Member {
         &self.shared.activity
     }
 
+    /// The number of writes that were refused before the node could count them.
+    pub(crate) fn refused_writes(&self) -> u64 {
+        self.shared.write_queue.refused()
+    }
+
     /// The settings of this member.
     pub fn config(&self) -> &ApiConfig {
         &self.shared.config

@@ -1,5 +1,6 @@
 //! Lets large writes wait for their turn. The node refuses commands beyond 64 MiB in all.
 
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use bincode::enc::write::SizeWriter;
@@ -16,6 +17,7 @@ pub(super) struct WriteQueue {
     /// For the large writes that wait or run.
     queued: Semaphore,
     running: Semaphore,
+    refused: AtomicU64,
 }
 
 impl Default for WriteQueue {
@@ -23,6 +25,7 @@ impl Default for WriteQueue {
         WriteQueue {
             queued: Semaphore::new(QUEUED_WRITES as usize),
             running: Semaphore::new(RUNNING_WRITES as usize),
+            refused: AtomicU64::new(0),
         }
     }
 }
@@ -47,7 +50,13 @@ impl WriteQueue {
         {
             return Ok(Some([queued, running]));
         }
+        self.refused.fetch_add(1, Ordering::Relaxed);
         Err(errors::too_many_requests())
+    }
+
+    /// The number of writes that have never reached the node.
+    pub(super) fn refused(&self) -> u64 {
+        self.refused.load(Ordering::Relaxed)
     }
 }
 
@@ -72,7 +81,7 @@ mod tests {
             ..Put::default()
         });
         let mut writes = JoinSet::new();
-        for (queue, put) in vec![(queue, put); count as usize] {
+        for (queue, put) in vec![(Arc::clone(&queue), put); count as usize] {
             writes.spawn(async move {
                 let Ok(_place) = queue.enter(&put, patience).await else {
                     return Some(began.elapsed().as_secs());
@@ -81,7 +90,9 @@ mod tests {
                 None
             });
         }
-        writes.join_all().await.into_iter().flatten().collect()
+        let failures: Vec<_> = writes.join_all().await.into_iter().flatten().collect();
+        assert_eq!(queue.refused(), failures.len() as u64);
+        failures
     }
 
     #[tokio::test(start_paused = true)]

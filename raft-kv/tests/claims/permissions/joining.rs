@@ -219,6 +219,6 @@ async fn a_host_that_is_listed_later_joins_unless_it_was_removed() {
         .options
         .replace("--discover file:peers", &format!("--join {}", a.client));
     is_refused(&mut b).await;
-    list(&[&a.peer, &b.peer, &c.peer]);
+    list(&[&a.peer, &b.peer, &c.peer.replace("127.0.0.1", "localhost")]);
     joins(&mut c).await;
 }
