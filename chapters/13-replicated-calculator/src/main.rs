@@ -2,6 +2,8 @@
 
 pub mod calculator;
 mod routes;
+#[cfg(test)]
+mod tests;
 
 use std::error::Error;
 use std::path::PathBuf;

@@ -56,3 +56,20 @@ fn main() -> io::Result<()> {
         result => result,
     }
 }
+
+#[test]
+fn a_late_suspicion_does_not_undo_a_refutation() {
+    use rumour::{Rumour, State};
+
+    let rumour = |state, refutations| Rumour {
+        node: 3,
+        state,
+        refutations,
+    };
+    let suspicion = rumour(State::Suspected, 0);
+    let refutation = rumour(State::Alive, 1);
+    assert!(suspicion.overrides(Rumour::alive(3)));
+    assert!(refutation.overrides(suspicion));
+    assert!(!suspicion.overrides(refutation));
+    assert!(rumour(State::Gone, 0).overrides(refutation));
+}

@@ -77,18 +77,3 @@ pub struct Check {
     /// The node that should answer.
     pub target: NodeId,
 }
-
-#[test]
-fn a_late_suspicion_does_not_undo_a_refutation() {
-    let rumour = |state, refutations| Rumour {
-        node: 3,
-        state,
-        refutations,
-    };
-    let suspicion = rumour(State::Suspected, 0);
-    let refutation = rumour(State::Alive, 1);
-    assert!(suspicion.overrides(Rumour::alive(3)));
-    assert!(refutation.overrides(suspicion));
-    assert!(!suspicion.overrides(refutation));
-    assert!(rumour(State::Gone, 0).overrides(refutation));
-}
