@@ -241,7 +241,8 @@ pub struct Event {
     pub kv: KeyValue,
     /// The key before the change. `None` if it did not exist, or if that version was compacted. The
     /// previous values of one revision are limited to 64 MiB in total. So this field is also `None`
-    /// for the change that exceeds the limit, and for all later changes in that revision.
+    /// for the change that exceeds the limit, and for all later changes in that revision, unless
+    /// [`View::add_previous_within`](crate::View::add_previous_within) reads it.
     /// [`Reader::bare_events`](crate::Reader::bare_events) may leave out any previous value.
     pub prev_kv: Option<KeyValue>,
     /// Whether the key was deleted.

@@ -3,6 +3,7 @@
 pub(crate) mod clean;
 pub(crate) mod flush;
 pub(crate) mod index;
+mod prune;
 
 use std::io;
 use std::panic::{AssertUnwindSafe, catch_unwind};

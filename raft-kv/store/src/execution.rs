@@ -4,11 +4,12 @@ mod limits;
 mod txn;
 
 use std::io;
+use std::ops::ControlFlow;
 
 use bytes::Bytes;
 
 use crate::api::{Answer, Delete, Event, KeyValue, Keys, LeaseId, Put, Revision};
-use crate::changes::layer::Previous;
+use crate::changes::layer::{Previous, Version};
 use crate::locks::{read, write};
 use crate::reader::View;
 use crate::reader::budget::Budget;
@@ -103,30 +104,45 @@ impl Execution {
     /// Deletes keys, unless the answer exceeds the budget.
     pub(crate) fn delete(&mut self, delete: &Delete) -> io::Result<Answer> {
         self.charge_for_own_changes(&delete.keys);
-        let (mut found, mut answer) = (Vec::new(), Vec::new());
+        let (mut events, mut leases, mut answer) = (Vec::new(), Vec::new(), Vec::new());
         let (state, mut previous, mut budget) = (self.state(), self.previous, self.budget);
-        state.scan(&delete.keys, self.current_revision(), |item| {
+        state.scan_until(&delete.keys, self.current_revision(), |key, item| {
             if budget.answer.is_none() {
-                return Ok(());
+                return Ok(ControlFlow::Break(()));
             }
-            let kv = state.load(item)?;
+            let kv = if delete.prev_kv || previous.has_room() {
+                state.load(item)?
+            } else {
+                state.load_metadata(key, item)?
+            };
             if delete.prev_kv && budget.spend(&kv) {
                 answer.push(kv.clone());
             }
+            let mut event = Event::deletion(kv.key.clone(), self.next_revision());
+            leases.push(kv.lease);
             // An event's previous value is that of the previous revision, not of an earlier put in
             // this one. A watch reads it if it needs it.
-            let (key, lease) = (kv.key.clone(), kv.lease);
             let older = Some(kv).filter(|kv| kv.mod_revision <= self.view.revision);
-            found.push((key, lease, older.and_then(|kv| previous.keep(kv))));
-            Ok(())
+            event.prev_kv = older.and_then(|kv| previous.keep(kv));
+            events.push(event);
+            Ok(ControlFlow::Continue(()))
         })?;
         (self.previous, self.budget) = (previous, budget);
         if budget.check().is_err() {
-            found.clear();
+            events.clear();
         }
-        let count = i64::try_from(found.len()).unwrap_or(i64::MAX);
-        for (key, lease, previous) in found {
-            self.add(key, None, lease, previous);
+        let count = i64::try_from(events.len()).unwrap_or(i64::MAX);
+        for ((position, event), lease) in (self.events.len()..).zip(&mut events).zip(leases) {
+            // A watch would have to read all of them again.
+            event.prev_kv.take_if(|_| !previous.has_room());
+            self.add_version(position, event, lease);
+        }
+        if self.events.is_empty() {
+            // The events of a large deletion must not be in memory twice.
+            events.shrink_to_fit();
+            self.events = events;
+        } else {
+            self.events.append(&mut events);
         }
         Ok(Answer::Delete(count, answer))
     }
@@ -165,31 +181,30 @@ impl Execution {
         let old_lease = previous.as_ref().map_or(0, |kv| kv.lease);
         let previous = previous.filter(|_| has_value);
         let prev_kv = previous.and_then(|kv| self.previous.keep(kv));
-        self.add(key, kv, old_lease, prev_kv);
-    }
-
-    /// Adds a change. `prev_kv` is the state of the key before the change. It is `None` if the key
-    /// is new, if the old value was not read, or if the size limit of [`Previous`] is exceeded.
-    fn add(
-        &mut self,
-        key: Bytes,
-        kv: Option<KeyValue>,
-        old_lease: LeaseId,
-        prev_kv: Option<KeyValue>,
-    ) {
-        let lease = kv.as_ref().map_or(0, |kv| kv.lease);
-        if old_lease != lease {
-            self.moved.push((key.clone(), old_lease, lease));
-        }
-        // A command has far fewer than `u32::MAX` changes.
-        let position = u32::try_from(self.events.len()).unwrap_or(u32::MAX);
-        let place = (self.next_revision(), position);
-        let event = self.state().write(place, key, kv, old_lease, prev_kv);
+        let change = kv.map_or_else(|| Event::deletion(key, self.next_revision()), Event::put);
+        let event = Event { prev_kv, ..change };
+        self.add_version(self.events.len(), &event, old_lease);
         if self.events.is_empty() {
             // Most commands have one change, and a `Vec` would make room for four.
             self.events.reserve_exact(1);
         }
         self.events.push(event);
+    }
+
+    /// Makes a change visible to the reads of this command.
+    fn add_version(&mut self, position: usize, event: &Event, old_lease: LeaseId) {
+        let KeyValue { key, lease, .. } = &event.kv;
+        if old_lease != *lease {
+            self.moved.push((key.clone(), old_lease, *lease));
+        }
+        // A command has far fewer than `u32::MAX` changes.
+        let position = u32::try_from(position).unwrap_or(u32::MAX);
+        let version = Version {
+            place: (self.next_revision(), position),
+            kv: event.after().cloned().map(Box::new),
+            old_lease,
+        };
+        write(self.state().newest()).write(key, version);
     }
 
     /// Takes back all changes except the first `kept`. The execution cannot be finished afterwards.

@@ -4,6 +4,7 @@ pub(crate) mod budget;
 mod defragment;
 mod events;
 pub(crate) mod history;
+mod listing;
 pub(crate) mod range;
 pub(crate) mod search;
 
@@ -15,11 +16,12 @@ use std::sync::{Arc, Mutex, MutexGuard, OnceLock, RwLock, Weak};
 use bytes::Bytes;
 use tokio::sync::watch;
 
-use crate::api::{Error, Found, KeyValue, Keys, LeaseId, Range, Revision};
+use crate::api::{Error, Found, LeaseId, Range, Revision};
 use crate::changes::layer::Changes;
 use crate::changes::lease::{Lease, Leases};
 use crate::error::Failure;
 use crate::locks::{lock, read, write};
+use crate::reader::listing::Listing;
 use crate::state::State;
 use crate::state::recent::{Recent, Retention};
 use crate::storage::file::File;
@@ -353,15 +355,17 @@ impl View {
             revision,
             ..Range::default()
         };
-        self.answer(|| {
-            let at = self.revision_of(&range)?;
-            let mut hash = KeyHasher::default();
-            self.state.scan(&Keys::all(), at, |item| {
-                hash.add(&self.state.load(item)?);
-                Ok(())
-            })?;
-            Ok(hash.finish())
-        })
+        let revision = match self.revision_of(&range) {
+            Ok(revision) => revision,
+            Err(error) => return Ok(Err(error)),
+        };
+        let mut listing = Listing {
+            revision,
+            memory: *self.state.memory(),
+            state: &|| Ok(self.state.clone()),
+            pause: &mut || Ok(()),
+        };
+        listing.hash().map(Ok)
     }
 
     /// Returns a small application-defined record.
@@ -384,26 +388,5 @@ impl View {
         let used = saved.bytes.saturating_add(recent as u64);
         let total = saved.file.size()?;
         Ok((total.max(used), used))
-    }
-}
-
-/// Computes [`View::hash`] from the keys in ascending order.
-#[derive(Default)]
-struct KeyHasher {
-    hash: crc32fast::Hasher,
-    record: Vec<u8>,
-}
-
-impl KeyHasher {
-    /// Returns the size of the encoded key and value, in bytes.
-    fn add(&mut self, kv: &KeyValue) -> usize {
-        crate::changes::record::encode(&kv.key, Some(kv), &mut self.record);
-        self.hash.update(&kv.mod_revision.to_le_bytes());
-        self.hash.update(&self.record);
-        self.record.len()
-    }
-
-    fn finish(self) -> u32 {
-        self.hash.finalize()
     }
 }

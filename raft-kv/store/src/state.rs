@@ -8,8 +8,8 @@ use std::sync::{Arc, RwLock};
 
 use bytes::Bytes;
 
-use crate::api::{Event, KeyValue, LeaseId, Revision};
-use crate::changes::layer::{Changes, Layer, Place, Version};
+use crate::api::{Event, KeyValue, Revision};
+use crate::changes::layer::{Changes, Layer, Place};
 use crate::changes::run::{Entry, Run};
 use crate::locks::{read, write};
 use crate::memory::Memory;
@@ -91,35 +91,7 @@ impl State {
         }
     }
 
-    /// Adds a change to the newest layer. `kv` is `None` for a deletion. `prev_kv` is the state of
-    /// the key before the change. It is `None` if the key is new, if the old value was not read, or
-    /// if the size limit of [`Previous`](crate::changes::layer::Previous) is exceeded.
-    pub(crate) fn write(
-        &self,
-        place: Place,
-        key: Bytes,
-        kv: Option<KeyValue>,
-        old_lease: LeaseId,
-        prev_kv: Option<KeyValue>,
-    ) -> Event {
-        let version = Version {
-            place,
-            kv: kv.clone(),
-            old_lease,
-        };
-        write(self.newest()).write(&key, version);
-        Event {
-            is_delete: kv.is_none(),
-            kv: kv.unwrap_or(KeyValue {
-                key,
-                mod_revision: place.0,
-                ..KeyValue::default()
-            }),
-            prev_kv,
-        }
-    }
-
-    /// Ends a revision, after [`write`](State::write) has added all its changes.
+    /// Ends a revision, after all its changes were added to the newest layer.
     pub(crate) fn end_revision(&self, revision: Revision, events: Vec<Event>) {
         if !events.is_empty() {
             write(self.newest()).end_revision(Changes { revision, events });
@@ -130,7 +102,7 @@ impl State {
     pub(crate) fn get(&self, key: &[u8], at: Revision) -> io::Result<Option<KeyValue>> {
         for layer in self.layers.iter().rev() {
             if let Some(version) = read(layer).get(key, at) {
-                return Ok(version.kv.clone());
+                return Ok(version.kv());
             }
         }
         match self.find_in_file(key, at)? {
@@ -169,7 +141,7 @@ impl State {
         at: Revision,
     ) -> io::Result<(Option<KeyValue>, bool)> {
         let mut layers = self.layers.iter().rev();
-        if let Some(kv) = layers.find_map(|layer| Some(read(layer).get(key, at)?.kv.clone())) {
+        if let Some(kv) = layers.find_map(|layer| Some(read(layer).get(key, at)?.kv())) {
             return Ok((kv, true));
         }
         if let Some(entry) = self.find_in_runs(key, at) {

@@ -9,7 +9,7 @@ use std::io::{self, Write};
 use bytes::Bytes;
 use raft_node::Image;
 
-use crate::api::{KeyValue, LeaseId, Revision};
+use crate::api::{Event, KeyValue, LeaseId, Revision};
 use crate::changes::record::{self, damaged, write_bytes, write_change, write_length};
 
 pub(crate) const MAGIC: &[u8; 16] = b"key-value store\x01";
@@ -62,7 +62,8 @@ pub struct Change {
 impl Change {
     /// Appends this change to a snapshot. Its revision must be positive.
     pub fn write(&self, to: &mut impl Write) -> io::Result<()> {
-        let mut record = Vec::new();
+        let size = record::PUT_HEADER + self.kv.key.len() + self.kv.value.len();
+        let mut record = Vec::with_capacity(size);
         let kv = (!self.is_delete).then_some(&self.kv);
         record::encode(&self.kv.key, kv, &mut record);
         write_change(to, (self.kv.mod_revision, self.position), &record)
@@ -112,15 +113,11 @@ impl<F: FnMut(Change) -> io::Result<()>> Write for Splitter<F> {
                 self.has_ended = true;
                 break;
             }
-            let (key, kv) = record::decode(record, revision)?;
+            let Event { kv, is_delete, .. } = record::decode(record, revision)?;
             (self.each)(Change {
                 position,
-                is_delete: kv.is_none(),
-                kv: kv.unwrap_or(KeyValue {
-                    key,
-                    mod_revision: revision,
-                    ..KeyValue::default()
-                }),
+                kv,
+                is_delete,
             })?;
         }
         let used = self.pending.len() - rest.0.len();

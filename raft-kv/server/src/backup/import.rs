@@ -94,7 +94,8 @@ impl<F: Read + Seek> Read for Import<F> {
         while self.converted.position() == self.converted.get_ref().len() as u64
             && let Some(changes) = &mut self.changes
         {
-            let mut converted = Vec::new();
+            let mut converted = std::mem::take(self.converted.get_mut());
+            converted.clear();
             match changes.next(&mut self.database)? {
                 Some((key, value)) => {
                     if let Some(change) = change(&key, value)? {

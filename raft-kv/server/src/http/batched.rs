@@ -90,6 +90,11 @@ impl<W: AsyncWrite + Unpin> AsyncWrite for Batched<W> {
             ready!(batch.poll_send(context))?;
         }
         let taken = bytes.len().min(BATCH - batch.bytes.len());
+        if taken > BATCH / 8 {
+            // More is likely to follow, and growing would copy the bytes again.
+            let room = BATCH - batch.bytes.len();
+            batch.bytes.reserve_exact(room);
+        }
         batch.bytes.extend_from_slice(&bytes[..taken]);
         Poll::Ready(Ok(taken))
     }

@@ -2,12 +2,13 @@
 
 use std::collections::BTreeMap;
 use std::io;
-use std::sync::atomic::Ordering::Relaxed;
+use std::sync::Arc;
+use std::sync::atomic::Ordering::{Relaxed, SeqCst};
 
-use redb::ReadableTable;
+use redb::{ReadableTable, ReadableTableMetadata};
 
 use crate::api::Revision;
-use crate::background::Step;
+use crate::background::{Step, prune};
 use crate::changes::layer::Place;
 use crate::changes::record;
 use crate::reader::Shared;
@@ -28,13 +29,26 @@ const MAX_STEP_BYTES: usize = 32 << 20;
 /// The number of changes that a transaction may always delete.
 const MIN_STEP: usize = 32;
 
+/// Deleting a change from a random page of the index costs as much as examining this many entries.
+const ENTRIES_PER_DELETION: u64 = 16;
+
 /// A cleanup in progress. It covers the changes up to revision `to`, and resumes at `next`.
-#[derive(Clone, Copy)]
+#[derive(Clone)]
 pub(crate) struct Cleaning {
     to: Revision,
     next: Place,
     /// The number of changes that the next step may delete.
     count: usize,
+    pruning: Pruning,
+}
+
+/// How far a cleanup has got with [`prune`].
+#[derive(Clone)]
+enum Pruning {
+    /// So far, it has deleted this many changes, which is too few to pay for a pass over the index.
+    After(u64),
+    At(prune::Entry),
+    Done,
 }
 
 /// How many bytes a step should write. A step writes copies of the pages that it changes, and the
@@ -54,10 +68,11 @@ pub(crate) fn step(progress: &mut Option<Cleaning>, shared: &Shared) -> io::Resu
     let compacted = file.number("compacted")?.unwrap_or(0);
     let wanted = compacted.min(file.number("indexed")?.unwrap_or(1));
     let cleaned = file.number("cleaned")?.unwrap_or(0);
-    let cleaning = progress.unwrap_or(Cleaning {
+    let cleaning = progress.clone().unwrap_or(Cleaning {
         to: horizon(&file)?.min(wanted),
         next: (cleaned, 0),
         count: MIN_STEP,
+        pruning: Pruning::After(0),
     });
     if cleaning.to <= cleaned {
         // Nobody has to wait for an image, which may take hours.
@@ -75,31 +90,68 @@ pub(crate) fn step(progress: &mut Option<Cleaning>, shared: &Shared) -> io::Resu
         return Ok(Step::Postponed);
     }
     let before = file.disk.bytes_written();
-    let (garbage, next) = find_garbage(&Saved::read(&file)?, cleaning)?;
-    delete(&file, &garbage, next.is_none().then_some(cleaning.to))?;
+    let to = cleaning.to;
+    let may_prune = shared.may_omit_compacted.load(SeqCst) && !file.disk.is_tight();
+    *progress = match &cleaning.pruning {
+        Pruning::At(from) if may_prune => {
+            let next = prune::step(&Saved::read(&file)?, cleaning.next.0 + 1..to, from)?;
+            let pruning = next.map_or(Pruning::Done, Pruning::At);
+            Some(Cleaning {
+                pruning,
+                ..cleaning
+            })
+        }
+        _ => delete_next(&file, cleaning, allowance)?,
+    };
     let written = file.disk.bytes_written() - before;
     file.bytes_cleaned.fetch_add(written, Relaxed);
     shared.refresh()?;
-    // Aim for the allowance, but speed up gradually.
-    let count = garbage.len() as u64 * allowance / written.max(allowance / 2);
-    let count = usize::try_from(count).unwrap_or(MAX_STEP);
-    *progress = next.map(|next| Cleaning {
-        next,
-        count: count.clamp(MIN_STEP, MAX_STEP),
-        ..cleaning
-    });
-    if next.is_none() {
-        shared.set_freed(cleaning.to);
+    if progress.is_none() {
+        shared.set_freed(to);
     }
     Ok(Step::Worked)
+}
+
+/// Deletes the next changes. Returns what is left to do, unless the cleanup is complete.
+fn delete_next(
+    file: &Arc<File>,
+    cleaning: Cleaning,
+    allowance: u64,
+) -> io::Result<Option<Cleaning>> {
+    let (saved, before) = (Saved::read(file)?, file.disk.bytes_written());
+    let (garbage, next) = find_garbage(&saved, &cleaning)?;
+    let entries = saved.tables()?.past.len().map_err(failed)?;
+    drop(saved);
+    if garbage.is_empty()
+        && let Some(next) = next
+    {
+        return Ok(Some(Cleaning { next, ..cleaning }));
+    }
+    delete(file, &garbage, next.is_none().then_some(cleaning.to))?;
+    // Aim for the allowance, but speed up gradually.
+    let (deleted, written) = (garbage.len() as u64, file.disk.bytes_written() - before);
+    let count = usize::try_from(deleted * allowance / written.max(allowance / 2));
+    let pruning = match cleaning.pruning {
+        Pruning::After(earlier) if (earlier + deleted) * ENTRIES_PER_DELETION < entries => {
+            Pruning::After(earlier + deleted)
+        }
+        Pruning::After(_) => Pruning::At(prune::Entry::default()),
+        begun => begun,
+    };
+    Ok(next.map(|next| Cleaning {
+        to: cleaning.to,
+        next,
+        count: count.unwrap_or(MAX_STEP).clamp(MIN_STEP, MAX_STEP),
+        pruning,
+    }))
 }
 
 /// Changes to delete, each with its key.
 type Garbage = BTreeMap<Place, Vec<u8>>;
 
 /// Examines the next changes. Also returns where to resume, unless the cleanup is complete.
-fn find_garbage(saved: &Saved, cleaning: Cleaning) -> io::Result<(Garbage, Option<Place>)> {
-    let Cleaning { to, next, count } = cleaning;
+fn find_garbage(saved: &Saved, cleaning: &Cleaning) -> io::Result<(Garbage, Option<Place>)> {
+    let (to, next, count) = (cleaning.to, cleaning.next, cleaning.count);
     let (tables, max_step) = (saved.tables()?, saved.file.memory.step(MAX_STEP));
     let (mut garbage, mut bytes_read) = (Garbage::new(), 0);
     let rest = tables.changes.range(next..=(to, u32::MAX));
@@ -146,8 +198,8 @@ fn delete(file: &File, garbage: &Garbage, completed: Option<Revision>) -> io::Re
         if let Some(row) = changes.remove(place).map_err(failed)? {
             freed += record::size(row.value()) + pieces::remove(&mut pieces, *place, row.value())?;
         }
-        summary::remove(&mut summaries, *place)?;
     }
+    summary::remove(&mut summaries, garbage.keys().copied())?;
     drop((changes, pieces, past, summaries));
     let bytes = number(&meta, "bytes")?.unwrap_or(0);
     let freed = Revision::try_from(freed).unwrap_or(Revision::MAX);

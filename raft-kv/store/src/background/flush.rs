@@ -54,8 +54,7 @@ fn encode_changes(view: &View, written: Revision, append: &mut pieces::Append) -
         let visible = |changes: &&Arc<Changes>| changes.revision <= view.revision;
         for changes in changes.iter().take_while(visible) {
             for (position, event) in (0..).zip(&changes.events) {
-                let kv = (!event.is_delete).then_some(&event.kv);
-                record::encode(&event.kv.key, kv, &mut record);
+                record::encode(&event.kv.key, event.after(), &mut record);
                 append((changes.revision, position), &record)?;
             }
         }

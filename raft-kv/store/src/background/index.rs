@@ -54,8 +54,9 @@ pub(crate) fn retire_layer(
     // A run is indexed only once it is saved. If the one that a compaction needs took later changes,
     // it would wait for another save, which an idle store never makes.
     let is_needed = |run: &Run| view.compacted.is_some_and(|at| run.has_revision(at));
+    let has_room = |last: &Run| !last.is_full(state.memory()) && !run.is_full(state.memory());
     match runs.last_mut() {
-        Some(last) if !is_last_begun && !is_needed(last) && !last.is_full(state.memory()) => {
+        Some(last) if !is_last_begun && !is_needed(last) && has_room(last) => {
             *last = Arc::new(last.merge(&run));
         }
         _ => runs.push(Arc::new(run)),

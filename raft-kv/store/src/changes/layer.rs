@@ -10,7 +10,7 @@ use crate::api::{Event, KeyValue, Keys, LeaseId, Revision};
 use crate::memory::Memory;
 
 /// About how many bytes of a layer a change takes, apart from its key and its values.
-const OVERHEAD: usize = size_of::<Event>() + size_of::<Version>() + 160;
+const OVERHEAD: usize = size_of::<Event>() + size_of::<Version>() + size_of::<KeyValue>() + 152;
 
 /// The maximum total size of the previous values kept for one revision, in bytes. A single command
 /// may delete all keys, and their values may not fit in memory at once.
@@ -18,15 +18,25 @@ const MAX_PREVIOUS_IN_REVISION: usize = 64 << 20;
 
 /// Decides which changes of a revision keep their previous values. The result depends only on the
 /// values that it is given, and on their order.
-#[derive(Clone, Copy, Debug, Default)]
+#[derive(Clone, Copy, Debug)]
 pub(crate) struct Previous {
     bytes: usize,
+    limit: usize,
+}
+
+impl Default for Previous {
+    fn default() -> Self {
+        Previous::within(MAX_PREVIOUS_IN_REVISION)
+    }
 }
 
 impl Previous {
+    pub(crate) fn within(limit: usize) -> Self {
+        Previous { bytes: 0, limit }
+    }
+
     /// Takes the state of a key before a change, and adds the size of its value to the total for
-    /// this revision. Returns `kv`, or `None` if the total now exceeds
-    /// [`MAX_PREVIOUS_IN_REVISION`].
+    /// this revision. Returns `kv`, or `None` if the total now exceeds the limit.
     pub(crate) fn keep(&mut self, kv: KeyValue) -> Option<KeyValue> {
         self.bytes = self.bytes.saturating_add(kv.value.len());
         self.has_room().then_some(kv)
@@ -34,7 +44,7 @@ impl Previous {
 
     /// Whether [`keep`](Previous::keep) may still accept a value.
     pub(crate) fn has_room(self) -> bool {
-        self.bytes <= MAX_PREVIOUS_IN_REVISION
+        self.bytes <= self.limit
     }
 }
 
@@ -55,10 +65,16 @@ pub(crate) type Place = (Revision, u32);
 #[derive(Debug)]
 pub(crate) struct Version {
     pub(crate) place: Place,
-    /// `None` after a deletion.
-    pub(crate) kv: Option<KeyValue>,
+    /// `None` after a deletion. It is boxed, because one command can delete millions of keys.
+    pub(crate) kv: Option<Box<KeyValue>>,
     /// The lease of the key before this change, or 0.
     pub(crate) old_lease: LeaseId,
+}
+
+impl Version {
+    pub(crate) fn kv(&self) -> Option<KeyValue> {
+        self.kv.as_deref().cloned()
+    }
 }
 
 /// A change to the set of leases.

@@ -5,7 +5,7 @@ use std::io::{self, Write};
 
 use bytes::Bytes;
 
-use crate::api::{KeyValue, Revision};
+use crate::api::{Event, KeyValue, Revision};
 use crate::changes::layer::Place;
 
 const PUT: u8 = 0;
@@ -20,6 +20,33 @@ type Numbers = [i64; 3];
 /// The bytes of a put and of a deletion that are neither key nor value.
 pub(crate) const PUT_HEADER: usize = 29;
 const DELETE_HEADER: usize = 5;
+
+impl Event {
+    pub(crate) fn put(kv: KeyValue) -> Self {
+        Event {
+            kv,
+            prev_kv: None,
+            is_delete: false,
+        }
+    }
+
+    pub(crate) fn deletion(key: Bytes, revision: Revision) -> Self {
+        Event {
+            kv: KeyValue {
+                key,
+                mod_revision: revision,
+                ..KeyValue::default()
+            },
+            prev_kv: None,
+            is_delete: true,
+        }
+    }
+
+    /// The state of the key after this change. `None` after a deletion.
+    pub(crate) fn after(&self) -> Option<&KeyValue> {
+        (!self.is_delete).then_some(&self.kv)
+    }
+}
 
 /// Encodes the state of a key after a change. `kv` is `None` after a deletion.
 pub(crate) fn encode(key: &[u8], kv: Option<&KeyValue>, to: &mut Vec<u8>) {
@@ -36,8 +63,8 @@ pub(crate) fn encode(key: &[u8], kv: Option<&KeyValue>, to: &mut Vec<u8>) {
     }
 }
 
-/// Decodes the key and, unless it was deleted, its state.
-pub(crate) fn decode(bytes: &[u8], revision: Revision) -> io::Result<(Bytes, Option<KeyValue>)> {
+/// Decodes a change, which has no previous value.
+pub(crate) fn decode(bytes: &[u8], revision: Revision) -> io::Result<Event> {
     if bytes.first() == Some(&SHORT_PUT) {
         return Err(damaged());
     }
@@ -45,7 +72,7 @@ pub(crate) fn decode(bytes: &[u8], revision: Revision) -> io::Result<(Bytes, Opt
 }
 
 /// Decodes a row of the file that has no pieces. Unlike [`decode`], it accepts a short row.
-pub(crate) fn decode_row(row: &[u8], revision: Revision) -> io::Result<(Bytes, Option<KeyValue>)> {
+pub(crate) fn decode_row(row: &[u8], revision: Revision) -> io::Result<Event> {
     parse(row, revision).ok_or_else(damaged)
 }
 
@@ -119,22 +146,22 @@ fn split(bytes: &[u8]) -> Option<(u8, &[u8], &[u8])> {
     Some((*kind, key, rest))
 }
 
-fn parse(bytes: &[u8], revision: Revision) -> Option<(Bytes, Option<KeyValue>)> {
+fn parse(bytes: &[u8], revision: Revision) -> Option<Event> {
     let (kind, key, rest) = split(bytes)?;
     let key = Bytes::copy_from_slice(key);
     if kind == DELETE {
-        return rest.is_empty().then_some((key, None));
+        return rest.is_empty().then(|| Event::deletion(key, revision));
     }
     let ([create_revision, version, lease], value) = split_numbers(kind, rest)?;
     let kv = KeyValue {
-        key: key.clone(),
+        key,
         create_revision,
         mod_revision: revision,
         version,
         lease,
         value: Bytes::copy_from_slice(value),
     };
-    matches!(kind, PUT | SHORT_PUT).then_some((key, Some(kv)))
+    matches!(kind, PUT | SHORT_PUT).then(|| Event::put(kv))
 }
 
 /// The size of the key and the value in an encoded change.

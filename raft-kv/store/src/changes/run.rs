@@ -113,7 +113,7 @@ impl Run {
         let mut run = RunBuilder::default();
         for (key, versions) in &layer.keys {
             for version in versions {
-                run.add(version.place, key, version.kv.as_ref(), version.old_lease);
+                run.add(version.place, key, version.kv.as_deref(), version.old_lease);
             }
         }
         run.finish()

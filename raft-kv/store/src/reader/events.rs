@@ -55,7 +55,8 @@ impl View {
         let (mut found, mut bytes) = (Vec::new(), 0);
         for mut changes in bare {
             if changes.events.iter().any(Event::lacks_previous) {
-                self.read_previous(&mut Arc::make_mut(&mut changes).events, usize::MAX)?;
+                let events = &mut Arc::make_mut(&mut changes).events;
+                self.read_previous(events, Previous::default(), usize::MAX)?;
             }
             bytes += changes.bytes();
             found.push(changes);
@@ -73,14 +74,26 @@ impl View {
     /// Stops at the end of a revision once the previous values have reached `max_bytes`. Returns the
     /// number of events that it has handled. It always handles at least the first revision.
     pub fn add_previous(&self, events: &mut [Event], max_bytes: usize) -> io::Result<usize> {
-        self.explain(self.read_previous(events, max_bytes))
+        self.explain(self.read_previous(events, Previous::default(), max_bytes))
     }
 
-    fn read_previous(&self, events: &mut [Event], max_bytes: usize) -> io::Result<usize> {
+    /// Reads previous values like [`add_previous`](View::add_previous), for all `events`, and with a
+    /// size limit of `limit` bytes for each revision.
+    pub fn add_previous_within(&self, events: &mut [Event], limit: usize) -> io::Result<()> {
+        let read = self.read_previous(events, Previous::within(limit), usize::MAX);
+        self.explain(read.map(drop))
+    }
+
+    fn read_previous(
+        &self,
+        events: &mut [Event],
+        limit: Previous,
+        max_bytes: usize,
+    ) -> io::Result<usize> {
         let (mut done, mut bytes) = (0, 0);
         for events in events.chunk_by_mut(|a, b| a.kv.mod_revision == b.kv.mod_revision) {
             done += events.len();
-            let mut kept = Previous::default();
+            let mut kept = limit;
             for event in events {
                 let revision = event.kv.mod_revision;
                 let is_available = revision > self.compacted.unwrap_or(0);
@@ -162,16 +175,7 @@ impl View {
                         events: Vec::new(),
                     });
                 }
-                let (key, kv) = tables.decode(place.value(), record.value())?;
-                let event = Event {
-                    prev_kv: None,
-                    is_delete: kv.is_none(),
-                    kv: kv.unwrap_or(KeyValue {
-                        key,
-                        mod_revision: revision,
-                        ..KeyValue::default()
-                    }),
-                };
+                let event = tables.decode(place.value(), record.value())?;
                 bytes += event.bytes();
                 if let Some(last) = found.last_mut() {
                     last.events.push(event);

@@ -4,28 +4,21 @@
 //! That is possible because a change is never modified. It is enough that none is deleted.
 
 use std::io::{self, Write};
-use std::ops::ControlFlow;
 use std::sync::Arc;
 
 use redb::ReadableTable;
 
-use crate::api::{Keys, Revision};
+use crate::api::Revision;
 use crate::changes::layer::Place;
 use crate::changes::record::{self, write_change};
 use crate::changes::run::Run;
 use crate::locks::read;
-use crate::reader::{KeyHasher, Reader, View};
-use crate::state::scan::Item;
+use crate::reader::listing::{Listing, PART_BYTES};
+use crate::reader::{Reader, View};
 use crate::state::{SharedLayer, State};
 use crate::storage::file::{File, failed};
 use crate::storage::garbage::is_garbage;
 use crate::storage::tables::Saved;
-
-/// The number of bytes of changes that one database transaction reads.
-const PART_BYTES: usize = 1 << 20;
-
-/// The number of keys that one database transaction counts.
-const PART_KEYS: usize = 10_000;
 
 /// A checksum of everything that reads and watches can return, up to some revision.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
@@ -104,14 +97,10 @@ impl History {
     /// Hashes all changes. Calls `pause` after about every MiB, while no transaction or lock is
     /// held. If that call fails, so does this one.
     pub fn hash(&self, pause: &mut dyn FnMut() -> io::Result<()>) -> io::Result<HistoryHash> {
-        let (mut hash, mut is_first) = (crc32fast::Hasher::new(), true);
-        self.copy(None, |part| {
+        let mut hash = crc32fast::Hasher::new();
+        self.copy(pause, |part| {
             hash.update(part);
-            if std::mem::take(&mut is_first) {
-                Ok(())
-            } else {
-                pause()
-            }
+            Ok(())
         })?;
         let (compacted, hash) = (*self.kept, hash.finalize());
         Ok(HistoryHash { compacted, hash })
@@ -120,23 +109,13 @@ impl History {
     /// Returns what [`View::hash`] does at the last revision. Calls `pause` like
     /// [`hash`](History::hash).
     pub fn hash_keys(&self, pause: &mut dyn FnMut() -> io::Result<()>) -> io::Result<u32> {
-        let mut hash = KeyHasher::default();
-        self.list(PART_BYTES, pause, |state, item| {
-            Ok(hash.add(&state.load(item)?))
-        })?;
-        Ok(hash.finish())
+        self.with_listing(pause, |listing| listing.hash())
     }
 
     /// Writes the changes in the format of a snapshot. Fails unless they include the value of every
     /// key that a list of the store returns.
     pub(crate) fn write(&self, to: &mut impl Write) -> io::Result<()> {
-        let mut copied = 0;
-        self.copy(Some(&mut copied), |part| to.write_all(part))?;
-        let mut listed = 0;
-        self.list(PART_KEYS, &mut || Ok(()), |_, _| {
-            listed += 1;
-            Ok(1)
-        })?;
+        let (listed, copied) = self.copy(&mut || Ok(()), |part| to.write_all(part))?;
         if copied == listed {
             return Ok(());
         }
@@ -147,52 +126,49 @@ impl History {
         )))
     }
 
-    /// Passes the encoded changes to `emit`, and adds the number of existing keys to `live`.
+    /// Passes the encoded changes to `emit`. Returns the number of existing keys in the index, and
+    /// among those changes.
     fn copy(
         &self,
-        live: Option<&mut usize>,
+        pause: &mut dyn FnMut() -> io::Result<()>,
         mut emit: impl FnMut(&[u8]) -> io::Result<()>,
-    ) -> io::Result<()> {
-        let mut part = Part {
-            history: self,
-            bytes: Vec::new(),
-            examined: 0,
-            live,
-        };
-        let mut next = Some((0, 0));
-        while let Some(from) = next {
-            next = self.explain(part.read(from))?;
-            emit(&part.bytes)?;
-        }
-        Ok(())
+    ) -> io::Result<(usize, usize)> {
+        self.with_listing(pause, |listing| {
+            let (mut next, mut listed, mut copied) = (Some((0, 0)), 0, 0);
+            while let Some(start) = next {
+                let section = listing.section(start)?;
+                let mut part = Part {
+                    history: self,
+                    bytes: Vec::new(),
+                    examined: 0,
+                    live: &section.places,
+                    end: section.end,
+                    copied: 0,
+                };
+                while let Some(from) = next.filter(|next| part.includes(*next)) {
+                    if from > (0, 0) {
+                        (listing.pause)()?;
+                    }
+                    next = self.explain(part.read(from))?;
+                    emit(&part.bytes)?;
+                }
+                (listed, copied) = (section.keys, copied + part.copied);
+            }
+            Ok((listed, copied))
+        })
     }
 
-    /// Visits the keys that exist at the last revision. `visit` returns the cost of a key, and a
-    /// database transaction ends once its keys have cost `limit`.
-    fn list(
+    fn with_listing<T>(
         &self,
-        limit: usize,
         pause: &mut dyn FnMut() -> io::Result<()>,
-        mut visit: impl FnMut(&State, Item) -> io::Result<usize>,
-    ) -> io::Result<()> {
-        let mut rest = Some(Keys::all());
-        while let Some(keys) = rest.take() {
-            let (mut cost, (state, _)) = (0, self.explain(self.state())?);
-            self.explain(state.scan_until(&keys, self.revision, |key, item| {
-                if cost >= self.file.memory.step(limit) {
-                    let key = key.to_vec().into();
-                    rest = Some(Keys { key, ..Keys::all() });
-                    return Ok(ControlFlow::Break(()));
-                }
-                cost += visit(&state, item)?;
-                Ok(ControlFlow::Continue(()))
-            }))?;
-            drop(state);
-            if rest.is_some() {
-                pause()?;
-            }
-        }
-        Ok(())
+        read: impl FnOnce(&mut Listing) -> io::Result<T>,
+    ) -> io::Result<T> {
+        read(&mut Listing {
+            revision: self.revision,
+            memory: self.file.memory,
+            state: &|| Ok(self.explain(self.state())?.0),
+            pause,
+        })
     }
 
     /// Returns a state, which holds a database transaction, and the last revision before its layers.
@@ -232,10 +208,18 @@ struct Part<'h> {
     bytes: Vec<u8>,
     /// The size of the changes including garbage, in bytes.
     examined: usize,
-    live: Option<&'h mut usize>,
+    /// The places of the existing keys that are yet to come, and the end of their section.
+    live: &'h [Place],
+    end: Option<Place>,
+    /// The number of existing keys in the section so far.
+    copied: usize,
 }
 
 impl Part<'_> {
+    fn includes(&self, place: Place) -> bool {
+        self.end.is_none_or(|end| place < end)
+    }
+
     /// Reads the part that begins at `from`. Returns the beginning of the next one, if there is one.
     fn read(&mut self, from: Place) -> io::Result<Option<Place>> {
         self.bytes.clear();
@@ -247,10 +231,15 @@ impl Part<'_> {
             let changes = &state.saved.tables()?.changes;
             for entry in changes.range(from..=last).map_err(failed)? {
                 let (place, record) = entry.map_err(failed)?;
-                if self.examined >= limit {
-                    return Ok(Some(place.value()));
+                let place = place.value();
+                if self.examined >= limit || !self.includes(place) {
+                    return Ok(Some(place));
                 }
-                self.add(&state, place.value(), record.value())?;
+                while self.live.first().is_some_and(|live| *live < place) {
+                    self.live = &self.live[1..];
+                }
+                let is_listed = self.live.first() == Some(&place);
+                self.add(&state, place, record.value(), is_listed)?;
             }
         }
         let mut record = Vec::new();
@@ -263,24 +252,23 @@ impl Part<'_> {
                     if self.examined >= limit {
                         return Ok(Some(place));
                     }
-                    let kv = (!event.is_delete).then_some(&event.kv);
-                    record::encode(&event.kv.key, kv, &mut record);
-                    self.add(&state, place, &record)?;
+                    record::encode(&event.kv.key, event.after(), &mut record);
+                    let is_last = state.find(&event.kv.key, history.revision)? == Some(place);
+                    self.add(&state, place, &record, is_last)?;
                 }
             }
         }
         Ok(None)
     }
 
-    fn add(&mut self, state: &State, place: Place, record: &[u8]) -> io::Result<()> {
+    /// `is_last` may be true only if no later change in the history has the same key.
+    fn add(&mut self, state: &State, place: Place, record: &[u8], is_last: bool) -> io::Result<()> {
         let (key, is_put) = record::peek(record)?;
-        let is_in_effect = |at| Ok(is_put && state.find(key, at)? == Some(place));
         let kept = *self.history.kept;
-        if let Some(live) = &mut self.live
-            && is_in_effect(self.history.revision)?
-        {
-            **live += 1;
-        } else if is_garbage(place, kept, || is_in_effect(kept))? {
+        let is_in_effect = || Ok(is_put && state.find(key, kept)? == Some(place));
+        if is_put && is_last {
+            self.copied += 1;
+        } else if is_garbage(place, kept, is_in_effect)? {
             self.examined += record.len();
             return Ok(());
         }

@@ -59,7 +59,7 @@ fn in_parts<'s>(layer: &'s SharedLayer, keys: &Keys, at: Revision) -> Source<'s>
         let part: Vec<Changed> = read(layer)
             .range(&keys, at)
             .take(size)
-            .map(|(key, version)| (key.to_vec().into(), version.kv.clone().map(Item::Loaded)))
+            .map(|(key, version)| (key.to_vec().into(), version.kv().map(Item::Loaded)))
             .collect();
         rest = part.get(size - 1).map(|(last, _)| Keys {
             key: [last, &[0][..]].concat().into(),

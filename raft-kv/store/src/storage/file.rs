@@ -248,9 +248,11 @@ impl File {
     pub(crate) fn compact(&self, database: &mut Option<Database>) -> io::Result<()> {
         let result = self.disk.without_backlog(|| {
             let mut open = database.take().ok_or_else(closed)?;
-            // Packing the pages needs some space, so first truncate the file without packing them.
             let compact = || {
-                open.compact(CompactionMode::Balanced).map_err(failed)?;
+                // Packing the pages needs some space, so first truncate the file without that.
+                if !self.has_room_for_a_copy() {
+                    open.compact(CompactionMode::Balanced).map_err(failed)?;
+                }
                 open.compact(CompactionMode::Maximum).map_err(failed)
             };
             // Readers are waiting, so even a panic has to end in an error.
@@ -268,6 +270,15 @@ impl File {
             self.keep_checksums();
         }
         result
+    }
+
+    fn has_room_for_a_copy(&self) -> bool {
+        let path = self.path().and_then(|it| it.locate().ok());
+        let free = path.and_then(|it| fs4::available_space(it).ok());
+        !self.disk.is_tight()
+            && free
+                .zip(self.size().ok())
+                .is_some_and(|(free, size)| free > size)
     }
 
     /// Fails if the file has been found to be damaged.

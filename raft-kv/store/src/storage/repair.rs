@@ -52,8 +52,8 @@ fn existed_before(tables: &Tables, key: &[u8], revision: Revision) -> io::Result
     for entry in changes.map_err(failed)? {
         let (place, record) = entry.map_err(failed)?;
         if record::peek(record.value())?.0 == key {
-            let (_, kv) = tables.decode(place.value(), record.value())?;
-            return Ok(kv.is_none_or(|kv| kv.version > 1));
+            let change = tables.decode(place.value(), record.value())?;
+            return Ok(change.is_delete || change.kv.version > 1);
         }
     }
     Ok(false)

@@ -106,24 +106,30 @@ pub(crate) fn find(
     }))
 }
 
-/// Deletes the summary of the change at `place`, if there is one.
-pub(crate) fn remove(table: &mut Table<Place, &'static [u8]>, place: Place) -> io::Result<()> {
-    let (last, rest) = {
-        let Some((last, block)) = row(table, place)? else {
-            return Ok(());
+/// Deletes the summaries of the changes at `places`, which must be in ascending order.
+pub(crate) fn remove(
+    table: &mut Table<Place, &'static [u8]>,
+    places: impl IntoIterator<Item = Place>,
+) -> io::Result<()> {
+    let mut places = places.into_iter().peekable();
+    while let Some(&first) = places.peek() {
+        let Some((last, block)) = row(table, first)? else {
+            break;
         };
-        let block = block.value();
-        let Some((_, bytes)) = search(block, last, place)? else {
-            return Ok(());
-        };
-        (last, [&block[..bytes.start], &block[bytes.end..]].concat())
-    };
-    let changed = if rest.is_empty() {
-        table.remove(last)
-    } else {
-        table.insert(last, &rest[..])
-    };
-    changed.map(drop).map_err(failed)
+        let (mut kept, length) = (block.value().to_vec(), block.value().len());
+        drop(block);
+        while let Some(place) = places.next_if(|place| *place <= last) {
+            if let Some((_, bytes)) = search(&kept, last, place)? {
+                kept.drain(bytes);
+            }
+        }
+        if kept.is_empty() {
+            table.remove(last).map_err(failed)?;
+        } else if kept.len() < length {
+            table.insert(last, &kept[..]).map_err(failed)?;
+        }
+    }
+    Ok(())
 }
 
 /// The only row that can contain the summary of the change at `place`: its key and its block.

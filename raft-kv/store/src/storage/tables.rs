@@ -18,7 +18,7 @@ use redb::{
     ReadableTableMetadata, Table, TableDefinition, TableError, WriteTransaction,
 };
 
-use crate::api::{KeyValue, LeaseId, Revision};
+use crate::api::{Event, KeyValue, LeaseId, Revision};
 use crate::changes::layer::Place;
 use crate::changes::record;
 use crate::storage::file::{File, failed};
@@ -209,11 +209,12 @@ impl Tables {
     pub(crate) fn load(&self, place: Place) -> io::Result<Option<KeyValue>> {
         let bytes = self.changes.get(place).map_err(failed)?;
         let bytes = bytes.ok_or_else(record::damaged)?;
-        Ok(self.decode(place, bytes.value())?.1)
+        let change = self.decode(place, bytes.value())?;
+        Ok((!change.is_delete).then_some(change.kv))
     }
 
-    /// Decodes a `row` of [`CHANGES`]: the key and, unless it was deleted, its state.
-    pub(crate) fn decode(&self, place: Place, row: &[u8]) -> io::Result<(Bytes, Option<KeyValue>)> {
+    /// Decodes a `row` of [`CHANGES`].
+    pub(crate) fn decode(&self, place: Place, row: &[u8]) -> io::Result<Event> {
         if record::pieces(row) == 0 {
             return record::decode_row(row, place.0);
         }

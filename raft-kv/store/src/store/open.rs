@@ -222,10 +222,10 @@ fn not_indexed(saved: &Saved) -> io::Result<Run> {
     let mut run = RunBuilder::default();
     for change in saved.tables()?.changes.range(first..).map_err(failed)? {
         let (place, record) = change.map_err(failed)?;
-        let (key, kv) = saved.tables()?.decode(place.value(), record.value())?;
+        let change = saved.tables()?.decode(place.value(), record.value())?;
         // The old lease is not needed, because `forget_detached` has removed the key from it by the
         // time that the run is indexed.
-        run.add(place.value(), &key, kv.as_ref(), 0);
+        run.add(place.value(), &change.kv.key, change.after(), 0);
     }
     Ok(run.finish())
 }

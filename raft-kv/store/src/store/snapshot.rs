@@ -51,8 +51,8 @@ fn read_bytes(from: &mut impl Read) -> io::Result<Vec<u8>> {
     if length > MAX_RECORD {
         return Err(damaged());
     }
-    let mut bytes = Vec::new();
-    // Do not allocate `length` bytes in advance: the number may be wrong.
+    // Do not allocate much in advance: the number may be wrong.
+    let mut bytes = Vec::with_capacity(u16::try_from(length).unwrap_or(u16::MAX).into());
     if from.by_ref().take(length).read_to_end(&mut bytes)? as u64 != length {
         return Err(io::ErrorKind::UnexpectedEof.into());
     }
@@ -230,10 +230,10 @@ fn restore_changes(
             if place.0 == 0 {
                 return Ok(false);
             }
-            let (key, kv) = record::decode(&record, place.0)?;
+            let change = record::decode(&record, place.0)?;
             append(place, &record)?;
             // `forget_detached` removes the attachments that are out of date.
-            run.add(place, &key, kv.as_ref(), 0);
+            run.add(place, &change.kv.key, change.after(), 0);
         }
         Ok(true)
     })?;

@@ -11,7 +11,7 @@ use redb::{ReadableTableMetadata, WriteTransaction};
 
 use super::*;
 use crate::Store;
-use crate::api::{Command, Delete, Error, KeyValue, Put, Range};
+use crate::api::{Command, Delete, Error, KeyValue, Keys, Put, Range};
 use crate::background::Step as Progress;
 use crate::background::{clean, flush, index};
 use crate::memory::Memory;
