@@ -1,8 +1,8 @@
 //! Three members that run the same program.
 
 use std::fs;
-use std::path::Path;
-use std::process::Command;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
@@ -11,6 +11,7 @@ use hyper_util::rt::TokioIo;
 use raft_kv_server::proto::etcdserverpb::maintenance_client::MaintenanceClient;
 use raft_kv_server::proto::etcdserverpb::{PutRequest, StatusRequest};
 use rand::rngs::StdRng;
+use rand::seq::SliceRandom;
 use rand::{RngExt, SeedableRng};
 use tempfile::TempDir;
 use tokio::time::sleep;
@@ -19,7 +20,7 @@ use tonic::transport::{Channel, Endpoint};
 use super::Result;
 use super::client::Client;
 use super::options::Program;
-use super::process::Process;
+use super::process::{self, Process};
 use super::security::{self, Certificates, Security, Socket, Tokens};
 
 pub(crate) const MEMBERS: usize = 3;
@@ -32,13 +33,21 @@ pub(crate) const TIMEOUT: Duration = Duration::from_secs(60);
 pub(crate) struct Dataset {
     pub(crate) keys: usize,
     value: Bytes,
+    /// The order in which the keys are created.
+    pub(crate) order: Arc<[usize]>,
 }
 
 impl Dataset {
     pub(crate) fn new(keys: usize, value_bytes: usize) -> Self {
         let mut random = StdRng::seed_from_u64(0);
         let value = (0..value_bytes).map(|_| random.random::<u8>()).collect();
-        Dataset { keys, value }
+        let order = (0..keys).collect();
+        Dataset { keys, value, order }
+    }
+
+    pub(crate) fn shuffled(mut self) -> Self {
+        Arc::make_mut(&mut self.order).shuffle(&mut StdRng::seed_from_u64(0));
+        self
     }
 
     pub(crate) fn key(number: usize) -> Bytes {
@@ -64,7 +73,8 @@ pub(crate) struct Cluster {
     pub(crate) dataset: Dataset,
     /// Chooses the keys. All clusters have the same seed.
     pub(crate) random: StdRng,
-    _directory: TempDir,
+    pub(crate) program: Program,
+    pub(crate) directory: TempDir,
 }
 
 impl Cluster {
@@ -86,15 +96,14 @@ impl Cluster {
         let urls = addresses.clone().map(url);
         let peers = [(); MEMBERS].map(|()| url(free_address()));
         let all = peers.iter().enumerate();
-        let all: Vec<String> = all.map(|(at, url)| format!("m{at}={url}")).collect();
+        let all: Vec<String> = all
+            .map(|(at, url)| format!("{}={url}", Cluster::name(at)))
+            .collect();
         let mut members = Vec::new();
         for (at, (client, peer)) in urls.iter().zip(&peers).enumerate() {
-            let name = format!("m{at}");
+            let name = Cluster::name(at);
             let data = directory.path().join(&name);
-            let mut command = Command::new(&program.path);
-            // Both programs would take settings from `ETCD_*` variables.
-            command.env_clear();
-            command.envs(std::env::var_os("PATH").map(|path| ("PATH", path)));
+            let mut command = process::command(&program.path);
             command.args(["--name", &name, "--initial-cluster", &all.join(",")]);
             command.args(["--listen-client-urls", client]);
             command.args(["--advertise-client-urls", client]);
@@ -113,15 +122,34 @@ impl Cluster {
             tokens: None,
             dataset,
             random: StdRng::seed_from_u64(1),
-            _directory: directory,
+            program: program.clone(),
+            directory,
         };
         cluster.leader().await?;
         Ok(cluster)
     }
 
+    pub(crate) fn name(member: usize) -> String {
+        format!("m{member}")
+    }
+
+    /// The data directory of a member.
+    pub(crate) fn data(&self, member: usize) -> PathBuf {
+        self.directory.path().join(Cluster::name(member))
+    }
+
     pub(crate) async fn connect(&self, member: usize) -> Result<Channel> {
+        self.connect_with(member, TIMEOUT).await
+    }
+
+    /// Connects for calls that work on the whole store.
+    pub(crate) async fn connect_patiently(&self, member: usize) -> Result<Channel> {
+        self.connect_with(member, 5 * TIMEOUT).await
+    }
+
+    async fn connect_with(&self, member: usize, timeout: Duration) -> Result<Channel> {
         let (address, tls) = (self.addresses[member].clone(), self.certificates.clone());
-        let endpoint = Endpoint::from_shared(format!("http://{address}"))?.timeout(TIMEOUT);
+        let endpoint = Endpoint::from_shared(format!("http://{address}"))?.timeout(timeout);
         let connector = tower::service_fn(move |_| {
             let opening = security::open(address.clone(), tls.clone());
             async { opening.await.map(TokioIo::new) }

@@ -59,6 +59,15 @@ pub(crate) async fn restart(cluster: &mut Cluster) -> Result<Duration> {
 async fn start_again(cluster: &mut Cluster, member: usize) -> Result<Duration> {
     cluster.members[member].wait()?;
     let start = Instant::now();
+    start_and_read(cluster, member).await?;
+    let elapsed = start.elapsed();
+    cluster.settle().await?;
+    Ok(elapsed)
+}
+
+/// Starts a member that has exited, and waits until it answers a linearizable read.
+pub(crate) async fn start_and_read(cluster: &mut Cluster, member: usize) -> Result<()> {
+    let start = Instant::now();
     cluster.members[member].restart()?;
     while let Err(error) = read(cluster, member).await {
         cluster.members[member].check_running()?;
@@ -67,9 +76,7 @@ async fn start_again(cluster: &mut Cluster, member: usize) -> Result<Duration> {
         }
         sleep(RETRY_INTERVAL).await;
     }
-    let elapsed = start.elapsed();
-    cluster.settle().await?;
-    Ok(elapsed)
+    Ok(())
 }
 
 async fn read(cluster: &Cluster, member: usize) -> Result<()> {

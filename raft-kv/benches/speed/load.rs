@@ -37,9 +37,8 @@ pub(crate) async fn fill(cluster: &mut Cluster) -> Result<()> {
         let dataset = cluster.dataset.clone();
         clients.spawn(async move {
             for first in (at * PUTS..dataset.keys).step_by(CLIENTS * PUTS) {
-                client
-                    .txn(txn(&dataset, (first..dataset.keys).take(PUTS)))
-                    .await?;
+                let numbers = dataset.order[first..].iter().copied().take(PUTS);
+                client.txn(txn(&dataset, numbers)).await?;
             }
             Result::Ok(())
         });

@@ -13,6 +13,7 @@ mod process;
 mod rows;
 mod security;
 mod table;
+mod upkeep;
 mod watchers;
 
 use std::error::Error;

@@ -16,7 +16,7 @@ const OLDEST_ETCD: [u32; 3] = [3, 5, 30];
 #[derive(Parser)]
 #[command(bin_name = "cargo bench --profile dist -p raft-kv --bench speed --")]
 pub(crate) struct Options {
-    /// The rows to measure [default: all except tls and users]
+    /// The rows to measure [default: all except tls, users and upkeep]
     #[arg(long, value_delimiter = ',')]
     rows: Vec<Rows>,
     /// The numbers of keys in the store. Each is measured on new clusters
@@ -34,7 +34,7 @@ pub(crate) struct Options {
     /// An additional flag for raft-kv, as in --flag=--election-timeout=500
     #[arg(long, allow_hyphen_values = true)]
     flag: Vec<String>,
-    /// The program etcd, version 3.5.30 or later
+    /// The program etcd, version 3.5.30 or later. The rows upkeep need etcdutl beside it
     #[arg(long, value_name = "PATH", env = "RECENT_ETCD", default_value = "etcd")]
     etcd: PathBuf,
     /// Measure only raft-kv
@@ -71,19 +71,24 @@ pub(crate) enum Rows {
     Tls,
     /// Puts and gets as a user
     Users,
+    /// Compaction, defragmentation, hashkv, backup, restore, a new member, and deleting all keys
+    Upkeep,
 }
 
 /// A program to measure.
+#[derive(Clone)]
 pub(crate) struct Program {
     /// Its name in the table.
     pub(crate) name: String,
     pub(crate) path: PathBuf,
     pub(crate) flags: Vec<String>,
+    /// The tool for backups, if this is etcd.
+    pub(crate) etcdutl: Option<PathBuf>,
 }
 
 impl Options {
     pub(crate) fn wants(&self, rows: Rows) -> bool {
-        let is_default = !matches!(rows, Rows::Tls | Rows::Users);
+        let is_default = !matches!(rows, Rows::Tls | Rows::Users | Rows::Upkeep);
         self.rows.is_empty() && is_default || self.rows.contains(&rows)
     }
 
@@ -98,6 +103,7 @@ impl Options {
             name: path.file_name().unwrap_or_default().display().to_string(),
             path: path.clone(),
             flags: self.flag.clone(),
+            etcdutl: None,
         });
         let mut programs: Vec<Program> = ours.collect();
         if !self.no_etcd {
@@ -112,6 +118,7 @@ impl Options {
                 name: format!("etcd {version}"),
                 path: self.etcd.clone(),
                 flags: Vec::new(),
+                etcdutl: Some(self.etcd.with_file_name("etcdutl")),
             });
         }
         Ok(programs)

@@ -7,7 +7,7 @@ use super::load::{self, Operation, PAGE_KEYS, PAGES, Throughput};
 use super::options::{Options, Program, Rows};
 use super::security::Security;
 use super::table::{Column, Table};
-use super::{Result, faults, watchers};
+use super::{Result, faults, upkeep, watchers};
 
 /// The sizes of values, in bytes.
 const VALUE: usize = 1024;
@@ -30,7 +30,7 @@ pub(crate) async fn measure(
     table: &mut Table,
 ) -> Result<()> {
     deployed(options, programs, keys, table).await?;
-    if options.wants_more_than(&[Rows::SmallKeys, Rows::Tls, Rows::Users]) {
+    if options.wants_more_than(&[Rows::SmallKeys, Rows::Tls, Rows::Users, Rows::Upkeep]) {
         let dataset = Dataset::new(keys, VALUE);
         let mut session = Session::start(options, programs, dataset, Security::None, table).await?;
         session.loads(options).await?;
@@ -46,6 +46,17 @@ pub(crate) async fn measure(
             Ok(())
         };
         session.repeat(1, puts).await?;
+    }
+    if options.wants(Rows::Upkeep) {
+        for _ in 0..options.rounds.unwrap_or(ROUNDS) {
+            // One cluster at a time, because members compare their hashes while they are idle.
+            for (at, program) in programs.iter().enumerate() {
+                let dataset = Dataset::new(keys, SMALL_VALUE).shuffled();
+                let mut cluster = start(options, program, dataset, Security::None).await?;
+                let result = upkeep::round(&mut cluster, &mut table.column(at)).await;
+                result.map_err(|error| format!("{}: {error}", program.name))?;
+            }
+        }
     }
     Ok(())
 }
@@ -107,6 +118,22 @@ fn add_throughput(column: &mut Column<'_>, name: &str, result: &Throughput) {
     );
 }
 
+/// Starts a cluster, and creates its keys.
+async fn start(
+    options: &Options,
+    program: &Program,
+    dataset: Dataset,
+    security: Security,
+) -> Result<Cluster> {
+    eprintln!("{}: loading {} keys", program.name, dataset.keys);
+    let mut cluster = Cluster::start(program, dataset, security, &options.directory).await?;
+    load::fill(&mut cluster).await?;
+    if security == Security::Users {
+        cluster.add_users().await?;
+    }
+    Ok(cluster)
+}
+
 /// One cluster of each program, all with the same keys.
 struct Session<'a> {
     clusters: Vec<Cluster>,
@@ -123,14 +150,7 @@ impl<'a> Session<'a> {
     ) -> Result<Self> {
         let mut clusters = Vec::new();
         for program in programs {
-            eprintln!("{}: loading {} keys", program.name, dataset.keys);
-            let mut cluster =
-                Cluster::start(program, dataset.clone(), security, &options.directory).await?;
-            load::fill(&mut cluster).await?;
-            if security == Security::Users {
-                cluster.add_users().await?;
-            }
-            clusters.push(cluster);
+            clusters.push(start(options, program, dataset.clone(), security).await?);
         }
         Ok(Session { clusters, table })
     }
