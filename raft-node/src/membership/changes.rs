@@ -267,7 +267,9 @@ impl Membership {
             return None;
         }
         match self.view().await.zip(screen(address)) {
-            None => Some(JoinAnswer::Later("the member is starting".to_owned())),
+            None => Some(JoinAnswer::Later(
+                "the member cannot tell yet whether this node may join".to_owned(),
+            )),
             Some((view, _)) if view.awaited.contains(address) => None,
             Some((_, verdict)) if request.id.is_none() => verdict.err().map(JoinAnswer::Refused),
             // This may be a member that this node has yet to hear of. A refusal would stop it.
