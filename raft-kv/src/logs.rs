@@ -1,6 +1,7 @@
 //! Writes log messages as text or as JSON.
 
 mod json;
+mod rotation;
 
 use std::collections::BTreeSet;
 use std::fs::File;
@@ -15,6 +16,8 @@ use tracing::level_filters::LevelFilter;
 use tracing_subscriber::filter::Targets;
 use tracing_subscriber::fmt::writer::BoxMakeWriter;
 use tracing_subscriber::prelude::*;
+
+pub(crate) use self::rotation::Rotation;
 
 /// The target of the error that ends the program. In JSON, its level is `fatal`, as in etcd.
 pub(crate) const FATAL: &str = "raft_kv::fatal";
@@ -44,10 +47,14 @@ impl Format {
     }
 }
 
-/// A log file that cannot be opened.
+/// Why the log cannot be written.
 #[derive(Debug, thiserror::Error)]
-#[error("cannot open the log file {0}: {1}")]
-pub(crate) struct OutputError(String, io::Error);
+pub(crate) enum OutputError {
+    #[error("cannot open the log file {0}: {1}")]
+    Open(String, io::Error),
+    #[error("invalid --log-rotation-config-json: {0}")]
+    Rotation(serde_json::Error),
+}
 
 /// Starts to log the messages of this `level` and above to standard error. Call it once.
 pub fn start(format: Format, level: LevelFilter) {
@@ -59,6 +66,7 @@ pub(crate) fn start_with(
     format: Format,
     level: LevelFilter,
     outputs: &[String],
+    rotation: Option<&Rotation>,
 ) -> Result<(), OutputError> {
     let names = outputs.iter().map(|output| match output.trim() {
         // Under systemd, standard error goes to the journal.
@@ -69,12 +77,11 @@ pub(crate) fn start_with(
     let open = |name: &str| match name {
         "stderr" => Ok(BoxMakeWriter::new(io::stderr)),
         "stdout" => Ok(BoxMakeWriter::new(io::stdout)),
-        path => File::options()
-            .append(true)
-            .create(true)
-            .open(path)
-            .map(BoxMakeWriter::new)
-            .map_err(|error| OutputError(path.to_owned(), error)),
+        path => match rotation {
+            Some(rotation) => rotation.open(Path::new(path)),
+            None => append_to(Path::new(path)).map(BoxMakeWriter::new),
+        }
+        .map_err(|error| OutputError::Open(path.to_owned(), error)),
     };
     let names: BTreeSet<_> = names.collect();
     let writers: Vec<_> = names.into_iter().map(open).collect::<Result<_, _>>()?;
@@ -82,7 +89,14 @@ pub(crate) fn start_with(
         .into_iter()
         .reduce(|all, next| BoxMakeWriter::new(all.and(next)));
     start_writer(format, level, all.unwrap_or(BoxMakeWriter::new(io::stderr)));
+    for key in rotation.into_iter().flat_map(Rotation::unknown_keys) {
+        tracing::warn!("ignoring {key:?} in --log-rotation-config-json: there is no such key");
+    }
     Ok(())
+}
+
+fn append_to(path: &Path) -> io::Result<File> {
+    File::options().append(true).create(true).open(path)
 }
 
 fn start_writer(format: Format, level: LevelFilter, writer: BoxMakeWriter) {

@@ -325,6 +325,7 @@ async fn start(
     });
     let server = starting.await?;
     peers.follow(Box::new(updated_addresses(server.member())));
+    peers.pages.describe(server.member());
     let node = server.member().node().clone();
     if is_in_place(node.directory().as_ref()) {
         certificates.save();

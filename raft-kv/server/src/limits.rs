@@ -76,6 +76,12 @@ pub const MAX_CONNECTIONS: u32 = 4096;
 /// The default maximum number of open calls on each connection.
 pub const MAX_STREAMS: u32 = 16_384;
 
+/// The maximum number of HTTP connections to the peer port, and of open requests on each.
+pub const MAX_PEER_PAGE_CONNECTIONS: u32 = 32;
+
+/// How long such a connection stays open.
+pub const PEER_PAGE_TIME: Duration = Duration::from_secs(5);
+
 /// The maximum size of the headers of an HTTP/1.1 request, in bytes.
 pub const MAX_HTTP1_HEADERS: usize = 64 << 10;
 

@@ -5,9 +5,9 @@ use std::time::Duration;
 use raft_kv_server::server::ServeOptions;
 use tracing::level_filters::{LevelFilter, ParseLevelFilterError};
 
-use super::values::{Endpoint, by_kind, interval, with_both_schemes};
+use super::values::{Endpoint, Switch, by_kind, interval, with_both_schemes};
 use super::{OptionsError, TlsOptions};
-use crate::logs::{self, Format};
+use crate::logs::{self, Format, Rotation};
 use crate::tls::Port;
 
 #[derive(Debug, clap::Args)]
@@ -40,6 +40,14 @@ pub(crate) struct MonitoringOptions {
     #[arg(value_delimiter = ',', default_value = "stderr")]
     log_outputs: Vec<String>,
 
+    /// Rotate the files of --log-outputs
+    #[arg(long, env = "ETCD_ENABLE_LOG_ROTATION", switch = false)]
+    enable_log_rotation: bool,
+
+    /// How to rotate them, as in {"maxsize": 100, "maxage": 14, "maxbackups": 5, "compress": true}
+    #[arg(long, value_name = "JSON", env = "ETCD_LOG_ROTATION_CONFIG_JSON")]
+    log_rotation_config_json: Option<String>,
+
     /// Log the steps of each key-value request that takes at least this many milliseconds
     #[arg(long, value_name = "MS", default_value_t = 100)]
     slow_request_ms: u64,
@@ -53,7 +61,10 @@ pub(crate) struct MonitoringOptions {
 impl MonitoringOptions {
     pub(crate) fn start_log(&self) -> Result<(), logs::OutputError> {
         let format = self.log_format.unwrap_or_else(Format::for_program_name);
-        logs::start_with(format, self.log_level, &self.log_outputs)
+        let settings = self.log_rotation_config_json.as_deref().unwrap_or("{}");
+        let rotation = self.enable_log_rotation.then(|| Rotation::parse(settings));
+        let rotation = rotation.transpose().map_err(logs::OutputError::Rotation)?;
+        logs::start_with(format, self.log_level, &self.log_outputs, rotation.as_ref())
     }
 
     pub(super) fn apply(

@@ -10,6 +10,7 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use raft_kv_server::http::listener::begins_with_tls;
+use raft_kv_server::http::peer_port::PeerPages;
 use raft_node::tls::{self, Tls};
 use raft_node::transport::{Tcp, Transport};
 use tokio::net::{TcpListener, TcpStream};
@@ -53,6 +54,7 @@ pub(crate) struct Peers {
     updated: Arc<OnceLock<UpdatedAddresses>>,
     /// Whether the node's own address, which it advertises, accepts both TLS and plain text.
     has_both: Arc<OnceLock<bool>>,
+    pub(crate) pages: PeerPages,
 }
 
 #[derive(Default)]
@@ -75,6 +77,7 @@ impl Peers {
             first_bytes_timeout: timeout.max(FIRST_BYTES_TIMEOUT),
             updated: Arc::default(),
             has_both: Arc::default(),
+            pages: PeerPages::default(),
         }
     }
 
@@ -136,7 +139,7 @@ impl Transport for Peers {
             opening,
         } = listener;
         let sockets = Sockets::default();
-        loop {
+        let (stream, from) = loop {
             let has_room = !plain.is_empty() && opening.len() < MAX_OPENING;
             let with_tls = async {
                 match secure {
@@ -145,17 +148,18 @@ impl Transport for Peers {
                 }
             };
             tokio::select! {
-                accepted = with_tls => return accepted.map(boxed),
+                accepted = with_tls => break boxed(accepted?),
                 accepted = sockets.accept(plain), if has_room => {
                     opening.spawn(admit_either(self.clone(), accepted?));
                 }
                 Some(ended) = opening.join_next() => {
                     if let Ok(Ok(admitted)) = ended {
-                        return Ok(admitted);
+                        break admitted;
                     }
                 }
             }
-        }
+        };
+        Ok(boxed((self.pages.intercept(stream, from.clone()), from)))
     }
 
     async fn connect(&self, address: &str) -> io::Result<Self::Stream> {

@@ -21,6 +21,7 @@ mod lost_directory;
 #[cfg(target_os = "linux")]
 mod memory;
 mod monitoring;
+mod peer_pages;
 mod peer_urls;
 mod permissions;
 mod previous_values;

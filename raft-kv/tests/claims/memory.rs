@@ -7,7 +7,7 @@ use raft_kv_server::proto::etcdserverpb::kv_client::KvClient;
 use raft_kv_server::proto::etcdserverpb::request_op::Request as Operation;
 use raft_kv_server::proto::etcdserverpb::watch_request::RequestUnion;
 use raft_kv_server::proto::etcdserverpb::{
-    RangeRequest, RequestOp, TxnRequest, WatchCreateRequest, WatchRequest,
+    DeleteRangeRequest, RangeRequest, RequestOp, TxnRequest, WatchCreateRequest, WatchRequest,
 };
 use raft_kv_server::proto::v3electionpb::LeaderRequest;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -194,6 +194,62 @@ async fn many_large_lists_wait_for_memory_while_other_reads_go_on() {
     assert!(peak < 1024, "{peak} MiB");
     member.logged("reads too slowly").await;
     assert_eq!(length(unread.remove(0)).await, None);
+}
+
+#[tokio::test]
+async fn watches_that_are_not_read_give_up_the_memory_of_a_huge_deletion() {
+    const KEYS: usize = 70;
+    let sandbox = Sandbox::new();
+    let mut member = sandbox.plain("a", "");
+    member.start().await;
+    let mut last = 0;
+    for key in 0..KEYS {
+        last = member.put(&format!("{key:04}"), &"v".repeat(MIB)).await;
+    }
+    let all = DeleteRangeRequest {
+        key: "0".into(),
+        range_end: "1".into(),
+        prev_kv: false,
+    };
+    let mut client = KvClient::new(member.channel());
+    client.delete_range(all.clone()).await.unwrap();
+    let watch = async |fragment| {
+        let create = WatchCreateRequest {
+            key: all.key.clone(),
+            range_end: all.range_end.clone(),
+            start_revision: last + 1,
+            prev_kv: true,
+            fragment,
+            ..WatchCreateRequest::default()
+        };
+        let request_union = Some(RequestUnion::CreateRequest(create));
+        let call = grpc("/etcdserverpb.Watch/Watch", &WatchRequest { request_union });
+        ask(member.channel(), call).await
+    };
+    let is_reserved = async |bytes: std::ops::Range<f64>| {
+        let reserved = async || {
+            member
+                .metric(RESERVED)
+                .await
+                .filter(|it| bytes.contains(it))
+        };
+        until(&format!("a reservation of {bytes:?}"), reserved).await;
+    };
+    let left = watch(false).await;
+    is_reserved(140e6..150e6).await;
+    drop(left);
+    is_reserved(0.0..1.0).await;
+
+    let unread = [watch(false).await, watch(true).await];
+    is_reserved(280e6..300e6).await;
+    let mut pieces = watch(false).await.into_data_stream();
+    let mut received = 0;
+    while received < KEYS * MIB {
+        received += pieces.next().await.unwrap().unwrap().len();
+    }
+    member.logged("reads too slowly").await;
+    drop(unread);
+    is_reserved(0.0..1.0).await;
 }
 
 #[tokio::test]

@@ -1,4 +1,4 @@
-//! A watch with `prev_kv` gets every previous value that still exists, or is cancelled with a reason.
+//! A watch with `prev_kv` gets every previous value that still exists.
 
 use pb::kv_client::KvClient;
 use pb::request_op::Request;
@@ -49,13 +49,6 @@ async fn have_previous(answers: &mut Answers, count: usize) -> Vec<bool> {
     found
 }
 
-async fn is_cancelled(answers: &mut Answers, resume_at: i64, reason: &str) {
-    let answer = next(answers).await;
-    assert_eq!((answer.canceled, answer.events.len()), (true, 0));
-    assert_eq!(answer.compact_revision, resume_at);
-    assert!(answer.cancel_reason.contains(reason), "{answer:?}");
-}
-
 fn delete(key: &'static str, range_end: &'static str) -> pb::DeleteRangeRequest {
     pb::DeleteRangeRequest {
         key: key.into(),
@@ -65,7 +58,7 @@ fn delete(key: &'static str, range_end: &'static str) -> pb::DeleteRangeRequest 
 }
 
 #[tokio::test]
-async fn a_huge_deletion_cancels_only_the_watches_that_would_miss_previous_values() {
+async fn a_huge_deletion_comes_with_all_its_previous_values() {
     let sandbox = Sandbox::new();
     let mut member = sandbox.plain("a", "");
     member.start().await;
@@ -80,17 +73,25 @@ async fn a_huge_deletion_cancels_only_the_watches_that_would_miss_previous_value
 
     let mut client = KvClient::new(member.channel());
     client.delete_range(delete("big/", "big0")).await.unwrap();
-    let after = member.put("small", "3").await;
-    is_cancelled(&mut live, after, "larger than 64 MiB").await;
-    member.logged("cancelled a watch").await;
+    member.put("small", "3").await;
+    assert_eq!(have_previous(&mut live, 71).await, [true; 71]);
     assert_eq!(have_previous(&mut bare, 71).await, [false; 71]);
     assert_eq!(have_previous(&mut only_puts, 1).await, [true]);
 
-    let mut late = watch(&member, with_previous(before)).await;
-    assert_eq!(have_previous(&mut late, 1).await, [true]);
-    is_cancelled(&mut late, after, "larger than 64 MiB").await;
-    let mut resumed = watch(&member, with_previous(after)).await;
-    assert_eq!(have_previous(&mut resumed, 1).await, [true]);
+    let mut in_fragments = with_previous(before);
+    in_fragments.fragment = true;
+    let mut late = watch(&member, in_fragments).await;
+    assert_eq!(have_previous(&mut late, 72).await, [true; 72]);
+    // Both streams go on, and hold no memory any more.
+    member.put("small", "4").await;
+    for answers in [&mut live, &mut late] {
+        assert_eq!(have_previous(answers, 1).await, [true]);
+    }
+    let reserved = async || member.metric("raft_kv_answer_memory_bytes").await;
+    until("free memory", async || {
+        reserved().await.filter(|it| *it < 1.0)
+    })
+    .await;
 }
 
 #[tokio::test]

@@ -9,8 +9,10 @@
 //! Slow clients can hold the common memory for minutes. So pages and medium answers each have a
 //! pool of their own besides, and wait only for answers of the same kind.
 
+mod streams;
+
 use std::pin::Pin;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
@@ -19,7 +21,7 @@ use axum::http::Response;
 use axum::http::header::CONTENT_LENGTH;
 use http_body_util::BodyExt;
 use hyper::body::Frame;
-use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
+use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, watch};
 use tokio::time::{Instant, timeout};
 
 use crate::limit_log;
@@ -97,11 +99,22 @@ type Reservation = OwnedSemaphorePermit;
 /// What one call has reserved. The router adds it to the request's extensions. Clones share the
 /// reservation, so work that goes on after its client has left must keep a clone.
 #[derive(Clone)]
-pub(crate) struct Account(Arc<(Arc<Budget>, Mutex<Option<Reservation>>)>);
+pub(crate) struct Account(Arc<Holdings>);
+
+struct Holdings {
+    budget: Arc<Budget>,
+    reservation: Mutex<Option<Reservation>>,
+    /// Set if the response is a [stream](streams).
+    stream: OnceLock<Mutex<streams::Handle>>,
+}
 
 impl Account {
     pub(crate) fn new(budget: Arc<Budget>) -> Self {
-        Account(Arc::new((budget, Mutex::default())))
+        Account(Arc::new(Holdings {
+            budget,
+            reservation: Mutex::default(),
+            stream: OnceLock::new(),
+        }))
     }
 
     /// The account of a request. A caller in the same process may keep its answer for ever, so it
@@ -112,11 +125,14 @@ impl Account {
     }
 
     fn budget(&self) -> &Budget {
-        &self.0.0
+        &self.0.budget
     }
 
     fn reservation(&self) -> MutexGuard<'_, Option<Reservation>> {
-        self.0.1.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0
+            .reservation
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Gives up the current reservation, and reserves the memory to build an answer of `size` if
@@ -160,22 +176,19 @@ impl Account {
     /// A connection neither polls nor drops a body while its client does not read. So a task owns
     /// the answer, and passes on copies of small pieces. It can free the answer at any time.
     pub(crate) fn deliver(self, mut response: Response<Body>) -> Response<Body> {
-        if self.reservation().is_none() || response.body().is_end_stream() {
+        if response.body().is_end_stream() {
+            return response;
+        }
+        if let Some(handle) = self.0.stream.get() {
+            return response.map(|body| streams::share(body, handle));
+        }
+        if self.reservation().is_none() {
             return response;
         }
         if let Some(length) = response.body().size_hint().exact() {
             response.headers_mut().insert(CONTENT_LENGTH, length.into());
         }
-        let (pieces, receiver) = mpsc::channel(1);
-        let delivery = Delivery {
-            account: self,
-            pieces,
-            time_left: MAX_ANSWER_STALL,
-        };
-        response.map(|body| {
-            tokio::spawn(delivery.run(body));
-            Body::new(Pieces(Some(receiver)))
-        })
+        response.map(|body| Delivery::start(self, body, None))
     }
 
     /// Frees all but the `bytes` of an encoded answer.
@@ -201,21 +214,44 @@ struct Delivery {
     pieces: mpsc::Sender<Piece>,
     /// How much longer the client may stall. It earns time by reading.
     time_left: Duration,
+    /// For a stream, the number of bytes that have been passed on.
+    counter: Option<watch::Sender<usize>>,
 }
 
 impl Delivery {
+    /// Returns the body for the connection.
+    fn start(account: Account, body: Body, counter: Option<watch::Sender<usize>>) -> Body {
+        let (pieces, receiver) = mpsc::channel(1);
+        let delivery = Delivery {
+            account,
+            pieces,
+            time_left: MAX_ANSWER_STALL,
+            counter,
+        };
+        tokio::spawn(delivery.run(body));
+        Body::new(Pieces(Some(receiver)))
+    }
+
     async fn run(mut self, mut body: Body) -> Option<()> {
-        while let Some(frame) = body.frame().await {
+        while let Some(frame) = tokio::select! {
+            frame = body.frame() => frame,
+            () = self.pieces.closed() => return None,
+        } {
             let Some(data) = frame.as_ref().ok().and_then(Frame::data_ref) else {
                 self.send(Some(frame)).await?;
                 break;
             };
-            self.account.shrink(data.len());
+            if self.counter.is_none() {
+                self.account.shrink(data.len());
+            }
             for piece in data.chunks(PIECE) {
                 let frame = Frame::data(Bytes::copy_from_slice(piece));
                 self.send(Some(Ok(frame))).await?;
                 let earned = Duration::from_secs(piece.len() as u64) / MIN_ANSWER_RATE;
                 self.time_left = MAX_ANSWER_STALL.min(self.time_left + earned);
+            }
+            if let Some(counter) = &self.counter {
+                counter.send_modify(|total| *total = total.wrapping_add(data.len()));
             }
         }
         drop((body, self.account));

@@ -1,9 +1,10 @@
 //! The `Watch` service: many watches on one stream of requests and answers.
 
+mod previous;
 #[cfg(test)]
 mod tests;
 
-use std::collections::{HashMap, HashSet};
+use std::collections::HashMap;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
@@ -15,6 +16,7 @@ use tokio::time::{Instant, MissedTickBehavior};
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Request, Response, Status, Streaming};
 
+use super::answers::Account;
 use super::auth::Watcher;
 use crate::errors;
 use crate::limit_log;
@@ -83,7 +85,10 @@ impl Watch for WatchService {
         request: Request<Streaming<WatchRequest>>,
     ) -> Result<Response<Self::WatchStream>, Status> {
         let (answers, stream) = mpsc::channel(ANSWERS);
+        let account = Account::of(&request);
+        account.open_stream();
         let client = Client {
+            account,
             member: self.member.clone(),
             events: self.hub.subscribe(),
             answers: answers.clone(),
@@ -126,6 +131,7 @@ enum End {
 
 /// The state of one stream.
 struct Client {
+    account: Account,
     member: Member,
     events: Subscription,
     answers: mpsc::Sender<Result<WatchResponse, Status>>,
@@ -160,26 +166,6 @@ impl Options {
         } else {
             self.puts
         }
-    }
-
-    /// The first revision in which the client would miss a previous value that it has asked for, and
-    /// that still exists. As in etcd, an event comes without one that has been compacted.
-    fn first_incomplete(&self, events: &[Event], member: &Member) -> Option<Revision> {
-        if !self.prev_kv || !events.iter().any(Event::lacks_previous) {
-            return None;
-        }
-        let view = member.reader().view().ok();
-        let compacted = view.and_then(|view| view.compacted()).unwrap_or(0);
-        // A transaction can create a key and change it again. Such a key has no previous value.
-        let mut created = HashSet::new();
-        events.iter().find_map(|event| {
-            let change = (event.kv.mod_revision, &event.kv.key[..]);
-            if event.kv.version == 1 {
-                created.insert(change);
-            }
-            let is_missed = self.wants(event) && event.lacks_previous() && change.0 > compacted;
-            (is_missed && !created.contains(&change)).then_some(change.0)
-        })
     }
 }
 
@@ -386,36 +372,12 @@ impl Client {
 
     async fn tell(&mut self, news: News) -> Result<(), End> {
         match news {
-            News::Events(watch, mut events) => {
-                let options = self.options.get(&watch);
-                let Some(revision) =
-                    options.and_then(|it| it.first_incomplete(&events, &self.member))
-                else {
-                    return self.send_events(watch, events).await;
-                };
-                events.retain(|event| event.kv.mod_revision < revision);
-                self.send_events(watch, events).await?;
-                self.cancel_incomplete(watch, revision).await
-            }
+            News::Events(watch, events) => self.send_complete(watch, events).await,
             News::Compacted(watch, revision) => {
                 self.send_compacted(watch, revision, String::new()).await
             }
             News::Progress(revision) => self.send_progress(revision).await,
         }
-    }
-
-    /// Ends a watch that cannot get the previous values of `revision`. It ends as compacted,
-    /// because that makes clients read the keys again. Go's client hides any other reason, and its
-    /// caller would resume at the same revision forever.
-    async fn cancel_incomplete(&mut self, watch: WatchId, revision: Revision) -> Result<(), End> {
-        self.events.cancel(watch);
-        let why = format!(
-            "the previous values of revision {revision} are larger than 64 MiB. Change fewer keys \
-             at a time"
-        );
-        limit_log::reached("answer_bytes", format_args!("cancelled a watch: {why}"));
-        self.send_compacted(watch, revision + 1, format!("etcdserver: {why}"))
-            .await
     }
 
     /// Tells the client that its watch has ended, and that a new one can start at `next`.

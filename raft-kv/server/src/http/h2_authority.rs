@@ -2,7 +2,7 @@
 //!
 //! HTTP/2 allows nothing else in this field (RFC 9113, section 8.3.1). But etcd's clients send URLs
 //! and lists of members there. Go's servers accept such calls, but the crate `h2` refuses them.
-//! This server does not use the value, so [`AuthorityRewriter`] replaces every one.
+//! So [`AuthorityRewriter`] replaces those values. The others stay, for the check of `Origin`.
 //!
 //! The new value is one byte long. So its entry in the server's HPACK table is no larger than the
 //! client's, and the server keeps every entry that the client can refer to.
@@ -15,7 +15,9 @@ use std::ops::Range;
 use std::pin::Pin;
 use std::task::{Context, Poll, ready};
 
+use axum::http::uri::Authority;
 use bytes::{Buf, BytesMut};
+use httlib_huffman::DecoderSpeed;
 use tokio::io::{AsyncRead, ReadBuf};
 
 /// The length of a frame header (RFC 9113, section 4.1).
@@ -38,6 +40,9 @@ const AUTHORITY: usize = 1;
 
 /// That name spelled out, without and with Huffman coding (RFC 7541, section 5.2).
 const SPELLED: [&[u8]; 2] = [b"\x0a:authority", b"\x88\xb8\x3b\x53\x39\xec\x32\x7d\x7f"];
+
+/// The flag in the first byte of a string that has Huffman coding.
+const HUFFMAN: u8 = 0x80;
 
 /// The new value, after its length.
 const REPLACEMENT: &[u8] = b"\x01x";
@@ -84,6 +89,7 @@ impl<R> AuthorityRewriter<R> {
             // Headers that cannot be parsed stay as they are, and the server refuses them.
             if kind == HEADERS
                 && let Some(value) = find_authority(&frame)
+                && !is_valid(&frame[value.clone()])
             {
                 replace(&mut frame, value);
             }
@@ -150,6 +156,20 @@ fn find_authority(frame: &[u8]) -> Option<Range<usize>> {
             return (value.len() >= REPLACEMENT.len()).then_some(value);
         }
     }
+}
+
+/// Whether `h2` accepts this value, which begins with its length.
+fn is_valid(value: &[u8]) -> bool {
+    let mut start = 0;
+    let Some(text) = integer(value, &mut start, 7).map(|_| &value[start..]) else {
+        return false;
+    };
+    if value[0] & HUFFMAN == 0 {
+        return Authority::try_from(text).is_ok();
+    }
+    let mut decoded = Vec::new();
+    httlib_huffman::decode(text, &mut decoded, DecoderSpeed::FourBits).is_ok()
+        && Authority::try_from(decoded).is_ok()
 }
 
 /// Puts [`REPLACEMENT`] in the place of `value`, which is at least as long, and shortens the frame.

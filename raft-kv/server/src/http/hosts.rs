@@ -6,7 +6,7 @@ use std::net::IpAddr;
 
 use axum::http::header::{HOST, ORIGIN, VIA};
 use axum::http::uri::Authority;
-use axum::http::{Request, Uri};
+use axum::http::{HeaderMap, Request, Uri};
 
 pub(super) const FOREIGN: &str = "a web page under this host name may not call the API. If the \
     page is yours, list its name in --host-whitelist, or let its proxy send the header Via";
@@ -14,6 +14,14 @@ pub(super) const FOREIGN: &str = "a web page under this host name may not call t
 /// Marks a request that has come without TLS to a listener at a loopback address.
 #[derive(Clone)]
 pub(crate) struct PlainLoopback;
+
+/// The host and the port that a request is for. HTTP/2 has them in the URI.
+pub(super) fn host<'r>(uri: &'r Uri, headers: &'r HeaderMap) -> Option<&'r [u8]> {
+    match headers.get(HOST) {
+        Some(host) => Some(host.as_bytes()),
+        None => Some(uri.authority()?.as_str().as_bytes()),
+    }
+}
 
 /// The names under which a page may call a member.
 #[derive(Default)]
@@ -51,9 +59,7 @@ impl AllowedHosts {
         is_from_plain_page
             && (self.is_explicit || request.extensions().get::<PlainLoopback>().is_some())
             && !self.names.iter().any(|it| it == "*")
-            && headers
-                .get(HOST)
-                .is_some_and(|it| !self.allows(it.as_bytes()))
+            && host(request.uri(), headers).is_some_and(|it| !self.allows(it))
     }
 
     fn allows(&self, host: &[u8]) -> bool {

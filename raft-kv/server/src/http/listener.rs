@@ -250,7 +250,7 @@ impl OpenCalls {
     }
 }
 
-async fn connection<R, W, F>(
+pub(super) async fn connection<R, W, F>(
     opening: impl Future<Output = io::Result<((R, W), Option<CertificateName>)>>,
     answer: impl Fn(Request<Body>) -> F + Clone + Send + Sync + 'static,
     limits: Limits,

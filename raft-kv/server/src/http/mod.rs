@@ -1,4 +1,4 @@
-//! The client port and the metrics port.
+//! The client port, the metrics port, and the pages of the peer port.
 //!
 //! [`listener`] accepts connections, and [`Router`] decides who answers each request.
 
@@ -9,6 +9,7 @@ mod header_timer;
 mod health;
 pub(crate) mod hosts;
 pub mod listener;
+pub mod peer_port;
 mod requests;
 pub(crate) mod router;
 mod scrape;

@@ -149,10 +149,7 @@ impl Router {
             "/health" if calls.is_stopping() => health::report(Err(STOPPING)),
             "/health" if is_check => health::health(member, query.unwrap_or_default()).await,
             "/health" | "/version" | "/peers" if !is_get => wrong_method(path, "GET"),
-            "/version" => {
-                let version = json!({ "etcdserver": VERSION, "etcdcluster": "3.5.0" });
-                page("application/json", version.to_string())
-            }
+            "/version" => version(),
             "/peers" => self.peers().await,
             _ if gateway.has(path) && request.method() != Method::POST => {
                 wrong_method(path, "POST")
@@ -192,7 +189,12 @@ fn is_for_gateway(path: &str) -> bool {
     first.is_some_and(|part| part.starts_with("v3") && !part.contains('.'))
 }
 
-fn wrong_method(path: &str, allowed: &'static str) -> Response<Body> {
+pub(super) fn version() -> Response<Body> {
+    let version = json!({ "etcdserver": VERSION, "etcdcluster": "3.5.0" });
+    page("application/json", version.to_string())
+}
+
+pub(super) fn wrong_method(path: &str, allowed: &'static str) -> Response<Body> {
     let why = format!("{path} needs the method {allowed}");
     let mut response = problem(&tonic::Status::unimplemented(why));
     *response.status_mut() = StatusCode::METHOD_NOT_ALLOWED;
@@ -201,7 +203,7 @@ fn wrong_method(path: &str, allowed: &'static str) -> Response<Body> {
     response
 }
 
-fn page(kind: &'static str, text: String) -> Response<Body> {
+pub(super) fn page(kind: &'static str, text: String) -> Response<Body> {
     let mut response = Response::new(text.into());
     let headers = response.headers_mut();
     headers.insert(CONTENT_TYPE, HeaderValue::from_static(kind));

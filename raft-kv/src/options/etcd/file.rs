@@ -5,7 +5,7 @@ use std::io::{self, Read};
 use std::path::Path;
 
 use super::sources::{Findings, Given};
-use super::yaml::{self, Entry};
+use super::yaml::{self, Entry, Form};
 use super::{FALSE, Kind, SETTINGS, Setting, Support, is_one_of};
 
 /// The maximum size of the file, in bytes.
@@ -27,6 +27,9 @@ pub enum FileError {
     /// The line with this number has this mistake.
     #[error("line {0}: {1}")]
     Line(usize, String),
+    /// It is not YAML. The text is the parser's.
+    #[error("{0}")]
+    Syntax(String),
 }
 
 /// Returns the settings in a file, in their order.
@@ -43,12 +46,16 @@ pub(super) fn read(path: &Path, findings: &mut Findings) -> Result<Vec<Given>, F
     for entry in yaml::entries(&decode(&bytes).ok_or(FileError::Encoding)?)? {
         let source = format!("`{}` in line {}", entry.key.escape_default(), entry.line);
         let source = format!("{source} of {}", path.display());
-        if let Some(setting) = identify(&entry, &source, findings) {
-            settings.push(Given {
+        let Some(setting) = identify(&entry, &source, findings) else {
+            continue;
+        };
+        match as_in_a_flag(setting, entry) {
+            Ok(value) => settings.push(Given {
                 setting,
-                value: as_in_a_flag(setting, entry.value).into(),
+                value: value.into(),
                 source,
-            });
+            }),
+            Err(why) => findings.refuse(&source, why),
         }
     }
     Ok(settings)
@@ -57,8 +64,7 @@ pub(super) fn read(path: &Path, findings: &mut Findings) -> Result<Vec<Given>, F
 /// Decodes UTF-8, or UTF-16 with a byte order mark.
 fn decode(bytes: &[u8]) -> Option<String> {
     let (text, _, is_malformed) = encoding_rs::UTF_8.decode(bytes);
-    // The parser takes a null character for the end of the file. Concatenated files have several
-    // marks.
+    // UTF-16 without a mark has null characters. Concatenated files have several marks.
     (!is_malformed && !text.contains('\0')).then(|| text.replace('\u{feff}', ""))
 }
 
@@ -75,7 +81,7 @@ fn identify(entry: &Entry, source: &str, findings: &mut Findings) -> Option<&'st
             "it is empty, so tokens are simple. Only the flag can turn them off",
         );
     }
-    if setting.is_some() || entry.value.is_empty() {
+    if setting.is_some() || entry.value.is_empty() || entry.is_template {
         return setting;
     }
     // etcd skips a key in the wrong section. That leaves a port open, or a member alone, after a
@@ -106,23 +112,38 @@ fn identify(entry: &Entry, source: &str, findings: &mut Findings) -> Option<&'st
     None
 }
 
-fn as_in_a_flag(setting: &Setting, value: String) -> String {
-    // Helm writes a large integer as `8.589934592e+09`, and etcd accepts that.
-    let value = match value.parse::<f64>() {
-        Ok(number) if value.contains("e+") && number.fract() == 0.0 => number.to_string(),
-        _ => value,
-    };
-    match setting.kind {
+fn as_in_a_flag(setting: &Setting, entry: Entry) -> Result<String, &'static str> {
+    let Entry { value, form, .. } = entry;
+    let is_number = matches!(setting.kind, Kind::Number | Kind::Time);
+    match form {
+        _ if matches!(setting.support, Support::Ignored(_)) => {}
+        Form::Plain => {}
+        // Helm writes a large integer as `8.589934592e+09`.
+        Form::Float if is_number => {}
+        Form::Float => return Err("etcd reads it as a number, and rounds it. Put it in quotes"),
+        Form::LeadingZero => {
+            return Err(
+                "etcd drops its leading zero, and may read it as an octal number. Remove the zero \
+                 from a number, or put text in quotes",
+            );
+        }
+        Form::Nested => return Err("expected a list of plain values"),
+    }
+    Ok(match setting.kind {
         // etcd reads YAML 1.1, which has more words for true and false.
         Kind::Switch if is_one_of(&value, &["yes", "y", "on"]) => "true".to_owned(),
         Kind::Switch if is_one_of(&value, &["no", "n", "off"]) => "false".to_owned(),
         Kind::Time if value.parse::<u64>().is_ok() => value + "ns",
         _ => value,
-    }
+    })
 }
 
 #[cfg(test)]
 mod tests {
+    use rand::SeedableRng;
+    use rand::rngs::StdRng;
+    use rand::seq::IndexedRandom;
+
     use crate::options::etcd::{Request, translate};
 
     fn settings(contents: &[u8]) -> Result<String, String> {
@@ -174,9 +195,58 @@ peer-transport-security:
     }
 
     #[test]
+    fn a_file_may_be_typed_in_any_way_that_etcd_reads() {
+        let anchors = "x-tls: &t {cert-file: a, key-file: b}\nx-more: &m {<<: *t, key-file: c}\n";
+        for (text, expected) in [
+            ("log-outputs: [\n  \"a\",\n\tb\n]", "--log-outputs=a,b"),
+            ("log-outputs: [\n#  a,\n]", ""),
+            ("name: \"a\"# tight", "--name=a"),
+            ("name: |-\n  a", "--name=a"),
+            ("name: \"1e+3\"", "--name=1e+3"),
+            ("name: '010'", "--name=010"),
+            ("name: \"1_0\"", "--name=1_0"),
+            ("snapshot-count: 10_000", "--snapshot-count=10000"),
+            ("snapshot-count: 0x10", "--snapshot-count=16"),
+            ("snapshot-count: 1e+04", "--snapshot-count=10000"),
+            ("mode: 0644\nversion: 3.5\nhosts: [{a: b}]", ""),
+            (
+                &format!("{anchors}client-transport-security: *m"),
+                "--cert-file=a --key-file=c",
+            ),
+            (
+                &format!("{anchors}client-transport-security: {{<<: [*t, *m], cert-file: d}}"),
+                "--cert-file=d --key-file=b",
+            ),
+            (
+                "x: &x\n  client-transport-security: {cert-file: a}\n<<: *x\n\
+                 client-transport-security: {key-file: b}",
+                "--key-file=b",
+            ),
+        ] {
+            assert_eq!(settings(text.as_bytes()).as_deref(), Ok(expected), "{text}");
+        }
+    }
+
+    #[test]
+    fn no_text_causes_a_panic() {
+        let parts = [
+            "name", "<<", ": ", "\n", "  ", "\t", "- ", "[", "]", "{", "}", ",", "&a ", "*a", "!",
+            "!!int ", "\"", "'", "\\", "|", ">", "#", "---", "? ", "0", "1_", "e+", "é", "%",
+        ];
+        for seed in 0..3000 {
+            let random = &mut StdRng::seed_from_u64(seed);
+            let parts = (0..seed % 20).filter_map(|_| parts.choose(random).copied());
+            let text: String = parts.collect();
+            let read = std::panic::catch_unwind(|| super::yaml::entries(&text).is_ok());
+            assert!(read.is_ok(), "{text:?}");
+        }
+    }
+
+    #[test]
     fn a_mistake_is_refused_with_its_line() {
-        let lists = (1..40).map(|n| format!("k{n}: &a{n} [*a{0}, *a{0}]\n", n - 1));
-        let bomb = "k0: &a0 x\n".to_owned() + &lists.collect::<String>();
+        let list = |n: usize| vec![format!("*a{}", n - 1); 40].join(",");
+        let lists = (1..7).map(|n| format!("k{n}: &a{n} [{}]\n", list(n)));
+        let bomb = format!("k0: &a0 {}\n", "x".repeat(1000)) + &lists.collect::<String>();
         for (text, cause) in [
             ("name: a\ntrusted-ca-file: hush", "in line 2"),
             ("peer-transport-security:\n  name: hush", "indentation"),
@@ -186,6 +256,13 @@ peer-transport-security:
             ("ETCD_NAME=hush\nETCD_DATA_DIR=b", "`key: value`"),
             ("a: b\nname: 'hush", "line 2"),
             ("name: a\n\0", "UTF-8"),
+            ("name: a\nsnapshot-count: 010", "line 2"),
+            ("name: 1.10", "in quotes"),
+            ("name: [{a: hush}]", "plain values"),
+            ("a:\n  b: hush\nname: c\nA:\n", "line 4: this section is"),
+            ("x: &x {name: a}\nname: hush\n<<: *x", "line 3"),
+            ("x-tls: &t {cert-file: hush}", "indentation"),
+            ("x: &t {cert-file: hush}\ntypo: *t", "`typo.cert-file`"),
             (&"{a: ".repeat(100), "nested"),
             (&bomb, "too large"),
         ] {

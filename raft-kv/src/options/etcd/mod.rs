@@ -54,6 +54,8 @@ enum Kind {
     Other,
     /// As a flag, it needs no value.
     Switch,
+    /// In the configuration file, it may have an exponent.
+    Number,
     /// In the configuration file, a number means nanoseconds.
     Time,
 }

@@ -48,8 +48,8 @@ pub const SETTINGS: &[Setting] = &[
     value("initial-cluster-state", Works),
     value("initial-cluster-token", Works),
     switch("force-new-cluster", Essential(FALSE)),
-    value("heartbeat-interval", Works),
-    value("election-timeout", Works),
+    number("heartbeat-interval", Works),
+    number("election-timeout", Works),
     switch("initial-election-tick-advance", Ignored("a member that is alone leads at once, and the others wait for a whole timeout")),
     switch("pre-vote", Ignored("pre-vote is always on")),
     switch("strict-reconfig-check", Ignored("changes of the membership are always checked")),
@@ -61,12 +61,12 @@ pub const SETTINGS: &[Setting] = &[
     value("feature-gates", Ignored("the integrity checks are always on, StopGRPCServiceOnDefrag is not implemented, and the other gates tune etcd's internals")),
 
     // Storage.
-    value("snapshot-count", Works),
+    number("snapshot-count", Works),
     value("snapshot-catchup-entries", Ignored("the log keeps as many old entries as --snapshot-count says, up to 10000")),
     value("experimental-snapshot-catchup-entries", Alias("snapshot-catchup-entries")).key("experimental-snapshot-catch-up-entries"),
     value("max-snapshots", OLD_FILES),
     value("max-wals", OLD_FILES),
-    value("quota-backend-bytes", Works),
+    number("quota-backend-bytes", Works),
     value("auto-compaction-mode", Essential(&["periodic"])),
     value("auto-compaction-retention", Works),
     value("compaction-batch-limit", ENGINE),
@@ -93,9 +93,9 @@ pub const SETTINGS: &[Setting] = &[
     switch("experimental-enable-lease-checkpoint-persist", CHECKPOINTS),
 
     // Clients.
-    value("max-request-bytes", Works),
-    value("max-txn-ops", Works),
-    value("max-concurrent-streams", Works),
+    number("max-request-bytes", Works),
+    number("max-txn-ops", Works),
+    number("max-concurrent-streams", Works),
     time("watch-progress-notify-interval", Works),
     time("experimental-watch-progress-notify-interval", Alias("watch-progress-notify-interval")),
     switch("enable-grpc-gateway", Essential(TRUE)),
@@ -132,15 +132,15 @@ pub const SETTINGS: &[Setting] = &[
     switch("peer-auto-tls", Essential(FALSE)).key("peer-transport-security.auto-tls"),
     switch("peer-skip-client-san-verification", Ignored("the address that a member connects from is never compared with its certificate")).key("peer-transport-security.skip-client-san-verification"),
     switch("experimental-peer-skip-client-san-verification", Alias("peer-skip-client-san-verification")),
-    value("self-signed-cert-validity", Works),
+    number("self-signed-cert-validity", Works),
     value("ca-file", OLD_AUTHORITY).key("client-transport-security.ca-file"),
     value("peer-ca-file", OLD_AUTHORITY).key("peer-transport-security.ca-file"),
     value("cipher-suites", Essential(&[])),
     value("tls-min-version", Essential(&["TLS1.2"])),
     value("tls-max-version", Essential(&["TLS1.3"])),
     value("auth-token", Essential(&["simple"])),
-    value("auth-token-ttl", Essential(&["300"])),
-    value("bcrypt-cost", Essential(&["4", "5", "6", "7", "8", "9", "10"])),
+    number("auth-token-ttl", Essential(&["300"])),
+    number("bcrypt-cost", Essential(&["4", "5", "6", "7", "8", "9", "10"])),
     value("cors", Ignored("no web page of another origin may call the API")),
     value("host-whitelist", Essential(&["*"])),
 
@@ -149,8 +149,8 @@ pub const SETTINGS: &[Setting] = &[
     value("log-format", Works),
     value("log-outputs", Works),
     value("logger", Ignored("there is only one logger")),
-    switch("enable-log-rotation", Refused("log files are not rotated, so they could fill the disk. Log to stderr, or use logrotate with copytruncate", FALSE)),
-    value("log-rotation-config-json", Ignored("it applies only to --enable-log-rotation")),
+    switch("enable-log-rotation", Essential(FALSE)),
+    value("log-rotation-config-json", Works),
     switch("debug", OLD_LOGGER),
     value("log-output", OLD_LOGGER),
     value("log-package-levels", OLD_LOGGER),
@@ -228,6 +228,13 @@ const fn value(name: &'static str, support: Support) -> Setting {
 const fn switch(name: &'static str, support: Support) -> Setting {
     Setting {
         kind: Kind::Switch,
+        ..value(name, support)
+    }
+}
+
+const fn number(name: &'static str, support: Support) -> Setting {
+    Setting {
+        kind: Kind::Number,
         ..value(name, support)
     }
 }

@@ -1,160 +1,308 @@
 //! Flattens a YAML document into keys and values.
 //!
-//! It works on the parser's events, which keep the line numbers and the spelling of values, and
-//! make it possible to limit how far aliases expand.
+//! The parser descends from libyaml, like etcd's. It lends each key as a slice of the text, which
+//! gives the key's line. An alias lends the same slices again.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
+use std::fmt;
 
-use saphyr_parser::{Event, Parser, ScalarStyle, StrInput};
+use serde::de::{self, DeserializeSeed, Deserializer, MapAccess, SeqAccess, Visitor};
 
 use super::FileError;
 
 /// The maximum depth of sections and lists.
 const MAX_DEPTH: usize = 8;
 
-/// The maximum size of all keys and values, including the copies for anchors and aliases, in bytes.
+/// The maximum size of all keys and values, including the copies for aliases, in bytes.
 const MAX_EXPANDED: usize = 4 << 20;
+
+/// The key that merges other sections into its own.
+const MERGE: &str = "<<";
 
 const EXPECTED: &str = "expected `key: value`";
 
 /// A key with its value.
-#[derive(Clone)]
 pub(super) struct Entry {
     /// The sections and the key, separated by dots.
     pub(super) key: String,
     /// Empty for null. The items of a list are separated by commas.
     pub(super) value: String,
+    pub(super) form: Form,
     pub(super) line: usize,
+    /// Whether it is in a section that an alias copies to another place.
+    pub(super) is_template: bool,
 }
 
-#[derive(Clone)]
-enum Node {
-    Value(String),
-    Section(Vec<Entry>),
+/// The forms of values that only some settings accept.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Form {
+    Plain,
+    /// A number with a fraction or an exponent, without quotes.
+    Float,
+    /// Several digits that begin with 0, without quotes.
+    LeadingZero,
+    /// A list of sections.
+    Nested,
+}
+
+enum Node<'t> {
+    Value(String, Form),
+    List(Vec<Node<'t>>),
+    /// The fields, and the offset of the first key unless the section is a copy.
+    Section(Vec<Field<'t>>, Option<usize>),
+}
+
+struct Field<'t> {
+    key: &'t str,
+    line: usize,
+    node: Node<'t>,
 }
 
 /// Returns the entries of a document, in their order.
 pub(super) fn entries(text: &str) -> Result<Vec<Entry>, FileError> {
     let mut reader = Reader {
-        parser: Parser::new_from_str(text),
-        anchors: HashMap::new(),
-        line: 1,
+        text,
+        line_ends: text.match_indices('\n').map(|(at, _)| at).collect(),
+        visits: HashMap::new(),
+        depth: 0,
         size: 0,
     };
     let mut found = None;
-    loop {
-        let node = match reader.next()? {
-            Event::StreamEnd => return Ok(found.unwrap_or_default()),
-            Event::StreamStart | Event::DocumentStart(_) | Event::DocumentEnd => continue,
-            event => reader.node(event, 0)?,
-        };
-        match node {
-            Node::Value(value) if value.is_empty() => {}
-            Node::Value(_) => return Err(reader.mistake(EXPECTED)),
-            Node::Section(_) if found.is_some() => {
-                return Err(reader.mistake("expected only one document"));
+    for document in yaml_serde::Deserializer::from_str(text) {
+        let node = reader.deserialize(document);
+        if reader.size > MAX_EXPANDED {
+            return Err(FileError::TooLarge);
+        }
+        match node.map_err(|error| FileError::Syntax(error.to_string()))? {
+            Node::Value(value, _) if value.is_empty() => {}
+            Node::Section(fields, _) if found.is_none() => found = Some(fields),
+            Node::Section(fields, _) => {
+                if let Some(first) = fields.first() {
+                    return Err(mistake(first.line, "expected only one document"));
+                }
             }
-            Node::Section(entries) => found = Some(entries),
+            _ => return Err(FileError::Syntax(EXPECTED.to_owned())),
         }
     }
+    let mut entries = Vec::new();
+    reader.flatten(found.unwrap_or_default(), "", false, &mut entries)?;
+    Ok(entries)
+}
+
+fn mistake(line: usize, why: &str) -> FileError {
+    FileError::Line(line, why.to_owned())
 }
 
 struct Reader<'t> {
-    parser: Parser<'t, StrInput<'t>>,
-    anchors: HashMap<usize, Node>,
-    /// The line of the last event.
-    line: usize,
+    text: &'t str,
+    line_ends: Vec<usize>,
+    /// How often each section has been read, by the offset of its first key.
+    visits: HashMap<usize, usize>,
+    depth: usize,
     /// What counts towards [`MAX_EXPANDED`] so far.
     size: usize,
 }
 
 impl<'t> Reader<'t> {
-    fn next(&mut self) -> Result<Event<'t>, FileError> {
-        let Some(next) = self.parser.next_event() else {
-            return Ok(Event::StreamEnd);
-        };
-        let (event, span) =
-            next.map_err(|error| FileError::Line(error.marker().line(), error.info().to_owned()))?;
-        self.line = span.start.line();
-        Ok(event)
+    fn offset(&self, lent: &str) -> usize {
+        self.text.substr_range(lent).map_or(0, |range| range.start)
     }
 
-    fn mistake(&self, why: &str) -> FileError {
-        FileError::Line(self.line, why.to_owned())
+    /// Counts a node that has `bytes` of text. Returns whether all still fit.
+    fn count(&mut self, bytes: usize) -> bool {
+        self.size += size_of::<Entry>() + bytes;
+        self.size <= MAX_EXPANDED
     }
 
-    fn count(&mut self, bytes: usize) -> Result<(), FileError> {
-        self.size += bytes;
-        if self.size > MAX_EXPANDED {
-            return Err(FileError::TooLarge);
+    fn value<E: de::Error>(&mut self, value: impl ToString, form: Form) -> Result<Node<'t>, E> {
+        let value = value.to_string();
+        if !self.count(value.len()) {
+            return Err(E::custom(FileError::TooLarge));
+        }
+        Ok(Node::Value(value, form))
+    }
+
+    fn flatten(
+        &mut self,
+        fields: Vec<Field<'t>>,
+        prefix: &str,
+        is_template: bool,
+        entries: &mut Vec<Entry>,
+    ) -> Result<(), FileError> {
+        for Field { key, line, node } in merged(fields)? {
+            let key = format!("{prefix}{key}");
+            if !self.count(key.len()) {
+                return Err(FileError::TooLarge);
+            }
+            if let Node::Section(inner, original) = node {
+                let is_copied = original.is_some_and(|at| self.visits.get(&at) > Some(&1));
+                self.flatten(inner, &(key + "."), is_template || is_copied, entries)?;
+                continue;
+            }
+            let (value, form) = joined(node);
+            entries.push(Entry {
+                key,
+                value,
+                form,
+                line,
+                is_template,
+            });
         }
         Ok(())
     }
+}
 
-    /// Reads the node that begins with `event`.
-    fn node(&mut self, event: Event<'t>, depth: usize) -> Result<Node, FileError> {
-        let (node, anchor) = match event {
-            _ if depth > MAX_DEPTH => return Err(self.mistake("the keys are nested too deeply")),
-            Event::Scalar(text, ScalarStyle::Plain, anchor, _)
-                if matches!(&*text, "~" | "null" | "Null" | "NULL") =>
-            {
-                (Node::Value(String::new()), anchor)
+fn joined(node: Node) -> (String, Form) {
+    match node {
+        Node::Value(value, form) => (value, form),
+        Node::List(items) => {
+            let (values, forms): (Vec<_>, Vec<_>) = items.into_iter().map(joined).unzip();
+            let form = forms.into_iter().max().unwrap_or(Form::Plain);
+            (values.join(","), form)
+        }
+        Node::Section(..) => ("{}".to_owned(), Form::Nested),
+    }
+}
+
+/// Replaces each [`MERGE`] with the fields that no later key overrides.
+///
+/// In etcd, a later key replaces all of an earlier one, even if it comes from a merge. Where that
+/// would surprise, this fails.
+fn merged(fields: Vec<Field>) -> Result<Vec<Field>, FileError> {
+    let (mut inherited, mut own) = (Vec::new(), Vec::new());
+    // Whether each of the section's own keys has a section.
+    let mut seen = HashMap::new();
+    for field in fields {
+        if field.key != MERGE {
+            let is_section = matches!(field.node, Node::Section(..));
+            let earlier = seen.insert(field.key.to_ascii_lowercase(), is_section);
+            if earlier.is_some_and(|was_section| was_section || is_section) {
+                let why = "this section is repeated, and etcd reads only the last one. Join them";
+                return Err(mistake(field.line, why));
             }
-            Event::Scalar(text, _, anchor, _) => (Node::Value(text.into_owned()), anchor),
-            Event::SequenceStart(anchor, _) => (self.list(depth + 1)?, anchor),
-            Event::MappingStart(anchor, _) => (self.section(depth + 1)?, anchor),
-            Event::Alias(anchor) => {
-                let node = self.anchors.get(&anchor).cloned();
-                (node.ok_or_else(|| self.mistake("unknown alias"))?, 0)
-            }
-            _ => return Err(self.mistake(EXPECTED)),
+            own.push(field);
+            continue;
+        }
+        let sections = match field.node {
+            Node::List(sections) => sections,
+            section => vec![section],
         };
-        let size = |entry: &Entry| size_of::<Entry>() + entry.key.len() + entry.value.len();
-        self.count(match &node {
-            Node::Value(value) => value.len(),
-            Node::Section(entries) => entries.iter().map(size).sum(),
-        })?;
-        if anchor != 0 {
-            self.anchors.insert(anchor, node.clone());
+        // The first section of a list overrides the others.
+        for section in sections.into_iter().rev() {
+            let Node::Section(fields, _) = section else {
+                return Err(mistake(field.line, "expected the alias of a section"));
+            };
+            let fields = merged(fields)?;
+            if (fields.iter()).any(|it| seen.contains_key(&it.key.to_ascii_lowercase())) {
+                let why = "in etcd, `<<` would override a key above it. Move it to the top of its \
+                           section";
+                return Err(mistake(field.line, why));
+            }
+            inherited.extend(fields);
         }
-        Ok(node)
+    }
+    let mut keys: HashSet<_> = seen.into_keys().collect();
+    inherited.reverse();
+    inherited.retain(|field| keys.insert(field.key.to_ascii_lowercase()));
+    Ok(inherited.into_iter().rev().chain(own).collect())
+}
+
+impl<'t> DeserializeSeed<'t> for &mut Reader<'t> {
+    type Value = Node<'t>;
+
+    fn deserialize<D: Deserializer<'t>>(self, from: D) -> Result<Node<'t>, D::Error> {
+        if self.depth > MAX_DEPTH {
+            return Err(de::Error::custom("the keys are nested too deeply"));
+        }
+        if !self.count(0) {
+            return Err(de::Error::custom(FileError::TooLarge));
+        }
+        self.depth += 1;
+        let node = from.deserialize_any(&mut *self);
+        self.depth -= 1;
+        node
+    }
+}
+
+impl<'t> Visitor<'t> for &mut Reader<'t> {
+    type Value = Node<'t>;
+
+    fn expecting(&self, f: &mut fmt::Formatter) -> fmt::Result {
+        f.write_str("a value without a tag")
     }
 
-    fn list(&mut self, depth: usize) -> Result<Node, FileError> {
+    fn visit_none<E: de::Error>(self) -> Result<Node<'t>, E> {
+        self.value("", Form::Plain)
+    }
+
+    fn visit_unit<E: de::Error>(self) -> Result<Node<'t>, E> {
+        self.value("", Form::Plain)
+    }
+
+    fn visit_bool<E: de::Error>(self, value: bool) -> Result<Node<'t>, E> {
+        self.value(value, Form::Plain)
+    }
+
+    fn visit_i64<E: de::Error>(self, value: i64) -> Result<Node<'t>, E> {
+        self.value(value, Form::Plain)
+    }
+
+    fn visit_u64<E: de::Error>(self, value: u64) -> Result<Node<'t>, E> {
+        self.value(value, Form::Plain)
+    }
+
+    // etcd reads longer integers as floating-point numbers.
+    fn visit_i128<E: de::Error>(self, value: i128) -> Result<Node<'t>, E> {
+        self.value(value, Form::Float)
+    }
+
+    fn visit_u128<E: de::Error>(self, value: u128) -> Result<Node<'t>, E> {
+        self.value(value, Form::Float)
+    }
+
+    fn visit_f64<E: de::Error>(self, value: f64) -> Result<Node<'t>, E> {
+        self.value(value, Form::Float)
+    }
+
+    fn visit_str<E: de::Error>(self, value: &str) -> Result<Node<'t>, E> {
+        self.value(value, Form::Plain)
+    }
+
+    /// The parser follows YAML 1.2, and so takes two kinds of etcd's numbers for text.
+    fn visit_borrowed_str<E: de::Error>(self, value: &'t str) -> Result<Node<'t>, E> {
+        let is_quoted = self.text[..self.offset(value)].ends_with(['"', '\'']);
+        let digits = value.strip_prefix(['+', '-']).unwrap_or(value);
+        let is_number = digits.starts_with(|it: char| it.is_ascii_digit())
+            && digits.bytes().all(|it| it.is_ascii_digit() || it == b'_');
+        match digits.starts_with('0') {
+            _ if is_quoted || !is_number => self.value(value, Form::Plain),
+            true => self.value(value, Form::LeadingZero),
+            false => self.value(value.replace('_', ""), Form::Plain),
+        }
+    }
+
+    fn visit_seq<A: SeqAccess<'t>>(self, mut list: A) -> Result<Node<'t>, A::Error> {
         let mut items = Vec::new();
-        loop {
-            let item = match self.next()? {
-                Event::SequenceEnd => return Ok(Node::Value(items.join(","))),
-                event => self.node(event, depth)?,
-            };
-            match item {
-                Node::Value(item) => items.push(item),
-                Node::Section(_) => return Err(self.mistake("expected a list of plain values")),
-            }
+        while let Some(item) = list.next_element_seed(&mut *self)? {
+            items.push(item);
         }
+        Ok(Node::List(items))
     }
 
-    fn section(&mut self, depth: usize) -> Result<Node, FileError> {
-        let (mut merged, mut entries) = (Vec::new(), Vec::new());
-        loop {
-            let key = match self.next()? {
-                Event::MappingEnd => return Ok(Node::Section([merged, entries].concat())),
-                Event::Scalar(key, ..) => key.into_owned(),
-                _ => return Err(self.mistake(EXPECTED)),
-            };
-            let (line, event) = (self.line, self.next()?);
-            match self.node(event, depth)? {
-                Node::Value(value) => entries.push(Entry { key, value, line }),
-                // The section's own keys override those that `<<` merges into it.
-                Node::Section(inner) if key == "<<" => merged.extend(inner),
-                Node::Section(inner) => {
-                    self.count(key.len().saturating_mul(inner.len()))?;
-                    entries.extend(inner.into_iter().map(|entry| Entry {
-                        key: format!("{key}.{}", entry.key),
-                        ..entry
-                    }));
-                }
+    fn visit_map<A: MapAccess<'t>>(self, mut section: A) -> Result<Node<'t>, A::Error> {
+        let (mut fields, mut original) = (Vec::new(), None);
+        while let Some(key) = section.next_key::<&str>()? {
+            self.size += key.len();
+            let at = self.offset(key);
+            if fields.is_empty() {
+                let visits = self.visits.entry(at).or_default();
+                *visits += 1;
+                original = (*visits == 1).then_some(at);
             }
+            let line = 1 + self.line_ends.partition_point(|end| *end < at);
+            let node = section.next_value_seed(&mut *self)?;
+            fields.push(Field { key, line, node });
         }
+        Ok(Node::Section(fields, original))
     }
 }

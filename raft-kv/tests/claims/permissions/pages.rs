@@ -95,6 +95,9 @@ async fn a_json_call_from_another_origin_is_refused() {
     for (name, value, status) in [
         ("sec-fetch-site", "same-origin", 200),
         ("origin", "http://page.test", 403),
+        ("origin", "http://localhost", 200),
+        ("origin", "http://localhost:8080", 403),
+        ("origin", "http://x", 403),
     ] {
         let request = Request::post("http://localhost/v3/kv/put").header(name, value);
         let request = request.body(tonic::body::Body::new(Body::from(PUT)));

@@ -12,14 +12,15 @@ use std::convert::Infallible;
 use std::sync::Arc;
 
 use axum::body::{Body, Bytes};
-use axum::http::header::{AUTHORIZATION, CONTENT_TYPE, HOST, ORIGIN};
+use axum::http::header::{AUTHORIZATION, CONTENT_TYPE, ORIGIN};
 use axum::http::request::Parts;
-use axum::http::{HeaderMap, HeaderName, Request, Response, StatusCode};
+use axum::http::{HeaderMap, HeaderName, Request, Response, StatusCode, Uri};
 use prost_reflect::{DynamicMessage, MessageDescriptor, MethodDescriptor};
 use serde_json::json;
 use tokio_stream::{Stream, StreamExt, once};
 use tonic::{Code, Status};
 
+use super::hosts::host;
 use crate::grpc::answers::Account;
 use crate::grpc::framing::frame;
 use crate::grpc::middleware::GrpcMiddleware;
@@ -77,7 +78,7 @@ impl Gateway {
         request: Request<Body>,
     ) -> Result<Response<Body>, Status> {
         let (head, body) = request.into_parts();
-        if is_cross_origin(&head.headers) {
+        if is_cross_origin(&head.uri, &head.headers) {
             let why = "a web page of another origin may not call the API";
             return Err(Status::permission_denied(why));
         }
@@ -128,14 +129,14 @@ impl Gateway {
 
 /// Whether a browser has sent the request for a page of another origin. Any page can post plain
 /// text without a preflight, so it is not enough to withhold the CORS headers.
-fn is_cross_origin(headers: &HeaderMap) -> bool {
+fn is_cross_origin(uri: &Uri, headers: &HeaderMap) -> bool {
     if let Some(site) = headers.get("sec-fetch-site") {
         return site != "same-origin" && site != "none";
     }
-    // Browsers omit that header over plain HTTP to another machine. They then use HTTP/1.1.
+    // Browsers omit that header over plain HTTP to another machine, and old ones always do.
     headers.get(ORIGIN).is_some_and(|origin| {
         let page = origin.to_str().ok().and_then(|it| it.split_once("://"));
-        let host = headers.get(HOST).and_then(|it| it.to_str().ok());
+        let host = host(uri, headers).and_then(|it| str::from_utf8(it).ok());
         page.zip(host)
             .is_none_or(|((_, page), host)| !page.eq_ignore_ascii_case(host))
     })

@@ -201,15 +201,12 @@ fn every_authority_becomes_valid_and_nothing_else_changes_however_the_bytes_are_
         let random = &mut StdRng::seed_from_u64(seed);
         let sent = Connection::new(random);
         let decoded = decode(&receive(&sent.bytes, random));
-        let (mut requests, data) = decoded.unwrap_or_else(|| panic!("seed {seed} in `{REPLAY}`"));
+        let (requests, data) = decoded.unwrap_or_else(|| panic!("seed {seed} in `{REPLAY}`"));
         let mut expected = sent.requests;
-        let is_authority = |header: &&mut Header| header.0 == b":authority";
-        for (_, value) in requests.iter_mut().flatten().filter(is_authority) {
-            let parsed = hyper::http::uri::Authority::try_from(&std::mem::take(value)[..]);
-            assert!(parsed.is_ok(), "seed {seed} in `{REPLAY}`");
-        }
-        for (_, value) in expected.iter_mut().flatten().filter(is_authority) {
-            value.clear();
+        for (name, value) in expected.iter_mut().flatten() {
+            if name == b":authority" && Authority::try_from(&value[..]).is_err() {
+                *value = b"x".into();
+            }
         }
         assert!(
             (requests, data) == (expected, sent.data),
