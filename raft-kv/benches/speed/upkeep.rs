@@ -21,7 +21,11 @@ use super::{Result, faults, load, process};
 pub(crate) async fn round(cluster: &mut Cluster, column: &mut Column<'_>) -> Result<()> {
     // The first fill has left one old version of each key.
     load::fill(cluster).await?;
-    measure(cluster, column, "compaction", compact).await?;
+    // `raft-kv` may answer before it has freed the space, so the times cannot be compared.
+    let before = cluster.cpu_time()?;
+    compact(cluster).await?;
+    cluster.settle().await?;
+    column.add("compaction (processor s)", cluster.cpu_time()? - before);
     measure(cluster, column, "defragmentation", defragment).await?;
     measure(cluster, column, "hashkv", hash).await?;
     measure(cluster, column, "backup", save).await?;
@@ -129,7 +133,6 @@ fn run(command: &mut Command) -> Result<()> {
     Ok(())
 }
 
-#[expect(clippy::unused_async, reason = "it is passed to `measure`")]
 async fn verify(cluster: &mut Cluster) -> Result<()> {
     run(&mut tool(cluster, "verify", "status"))
 }

@@ -109,6 +109,10 @@ impl History {
     /// Returns what [`View::hash`] does at the last revision. Calls `pause` like
     /// [`hash`](History::hash).
     pub fn hash_keys(&self, pause: &mut dyn FnMut() -> io::Result<()>) -> io::Result<u32> {
+        #[expect(
+            clippy::redundant_closure_for_method_calls,
+            reason = "it has to fit any lifetime"
+        )]
         self.with_listing(pause, |listing| listing.hash())
     }
 

@@ -185,7 +185,7 @@ fn hash_part<'u>(
             };
             let (found, row) = rows.next().ok_or_else(damaged)?.map_err(failed)?;
             if found.value() >= place {
-                break Some(row).filter(|_| found.value() == place);
+                break (found.value() == place).then_some(row);
             }
             skipped += row.value().len();
         };
