@@ -76,7 +76,7 @@ pub const MAX_CONNECTIONS: u32 = 4096;
 /// The default maximum number of open calls on each connection.
 pub const MAX_STREAMS: u32 = 16_384;
 
-/// The maximum number of HTTP connections to the peer port, and of open requests on each.
+/// The maximum number of HTTP connections to the peer port.
 pub const MAX_PEER_PAGE_CONNECTIONS: u32 = 32;
 
 /// How long such a connection stays open.

@@ -71,36 +71,49 @@ impl Rotation {
             Cleanup::KeepLogFiles(kept)
         };
         let name = FileSpec::try_from(path.canonicalize()?).map_err(io::Error::other)?;
-        let mut builder = FileLogWriter::builder(name).append();
-        if !self.localtime {
-            builder = builder.use_utc();
+        let start = |cleanup| {
+            let mut builder = FileLogWriter::builder(name.clone()).append();
+            if !self.localtime {
+                builder = builder.use_utc();
+            }
+            let builder = builder.rotate(Criterion::Size(mebibytes << 20), NAMING, cleanup);
+            let (mut writer, handle) = builder.try_build_with_handle().map_err(io::Error::other)?;
+            // The first write opens the file.
+            let _ = writer.write(&[])?;
+            io::Result::Ok(Rotated {
+                writer,
+                _handle: handle,
+            })
+        };
+        let age = (self.maxage > 0).then(|| Duration::from_hours(24) * self.maxage);
+        if let Some(age) = age {
+            // Compressing an expired file would make it look new.
+            delete_older(&start(Cleanup::Never)?.writer, age);
         }
-        let builder = builder.rotate(Criterion::Size(mebibytes << 20), NAMING, cleanup);
-        let (mut writer, handle) = builder.try_build_with_handle().map_err(io::Error::other)?;
-        // The first write opens the file.
-        let _ = writer.write(&[])?;
-        if self.maxage > 0 {
-            let (writer, age) = (writer.clone(), Duration::from_hours(24) * self.maxage);
-            std::thread::Builder::new().spawn(move || delete_older(&writer, age))?;
+        let rotated = start(cleanup)?;
+        if let Some(age) = age {
+            let writer = rotated.writer.clone();
+            std::thread::Builder::new().spawn(move || {
+                loop {
+                    std::thread::sleep(AGE_CHECK);
+                    delete_older(&writer, age);
+                }
+            })?;
         }
-        let _handle = handle;
-        Ok(BoxMakeWriter::new(Mutex::new(Rotated { writer, _handle })))
+        Ok(BoxMakeWriter::new(Mutex::new(rotated)))
     }
 }
 
 /// The library cannot both compress files and delete them by their age.
 fn delete_older(writer: &ArcFileLogWriter, age: Duration) {
     let old_files = LogfileSelector::default().with_compressed_files();
-    while let Ok(files) = writer.existing_log_files(&old_files) {
-        for file in files {
-            let modified = fs::metadata(&file).and_then(|it| it.modified());
-            if modified.is_ok_and(|time| time.elapsed().is_ok_and(|it| it > age))
-                && let Err(error) = fs::remove_file(&file)
-            {
-                tracing::warn!("cannot delete {}: {error}", file.display());
-            }
+    for file in writer.existing_log_files(&old_files).unwrap_or_default() {
+        let modified = fs::metadata(&file).and_then(|it| it.modified());
+        if modified.is_ok_and(|time| time.elapsed().is_ok_and(|it| it > age))
+            && let Err(error) = fs::remove_file(&file)
+        {
+            tracing::warn!("cannot delete {}: {error}", file.display());
         }
-        std::thread::sleep(AGE_CHECK);
     }
 }
 
@@ -173,8 +186,8 @@ mod tests {
         }
     }
 
-    #[tokio::test]
-    async fn only_old_files_of_this_log_are_deleted_for_their_age() {
+    #[test]
+    fn only_old_files_of_this_log_are_deleted_for_their_age() {
         let directory = tempfile::tempdir().unwrap();
         let files = [
             ("etcd-2020-01-01T00-00-00.000.log.gz", 15, false),
@@ -189,11 +202,10 @@ mod tests {
             let modified = SystemTime::now() - Duration::from_hours(24 * days);
             file.set_modified(modified).unwrap();
         }
-        let rotation = Rotation::parse(r#"{"maxage": 14}"#).unwrap();
+        let rotation = Rotation::parse(r#"{"maxage": 14, "compress": true}"#).unwrap();
         let _writer = rotation.open(&directory.path().join("etcd.log")).unwrap();
         let kept: Vec<_> = files.iter().filter(|it| it.2).map(|it| it.0).collect();
-        let is_done = async || (names(directory.path()) == kept).then_some(());
-        until("the deletion of two files", is_done).await;
+        assert_eq!(names(directory.path()), kept);
     }
 
     #[test]

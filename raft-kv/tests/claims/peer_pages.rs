@@ -49,6 +49,17 @@ async fn the_peer_port_lists_a_member_that_has_yet_to_start() {
 }
 
 #[tokio::test]
+async fn a_grpc_client_finds_no_server_on_the_peer_port() {
+    let sandbox = Sandbox::new();
+    let mut member = sandbox.plain("a", "");
+    member.start().await;
+    let mut stream = TcpStream::connect(&member.peer).await.unwrap();
+    let preface = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
+    stream.write_all(preface).await.unwrap();
+    assert_eq!(stream.read(&mut [0]).await.unwrap_or(0), 0);
+}
+
+#[tokio::test]
 async fn with_tls_the_pages_need_a_members_certificate() {
     let sandbox = Sandbox::new();
     let mut member = sandbox.member("a", "").await;

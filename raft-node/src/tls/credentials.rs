@@ -381,6 +381,10 @@ fn parse(
     server.session_storage = Arc::new(NoServerSessionStorage {});
     client.resumption = Resumption::disabled();
     server.alpn_protocols = vec![b"h2".to_vec(), b"http/1.1".to_vec()];
+    if *port != Port::Client {
+        // An application may answer HTTP/1.1 on the peer port, but never gRPC.
+        server.alpn_protocols.reverse();
+    }
     let list = policy.revocation_list.clone().unwrap_or_default();
     let screen = Screen::new(policy, &contents.revocation_lists);
     let expiry = all.iter().filter_map(expiry_of).min();

@@ -1,7 +1,8 @@
 //! Answers `GET /members` and `GET /version` on the peer port, which etcd's start scripts poll.
 //!
 //! The node accepts every connection, so its limits apply until the first bytes arrive. If those
-//! begin an HTTP request, the connection is taken away from the node.
+//! begin an HTTP/1 request, the connection is taken away from the node. HTTP/2 stays refused: a gRPC
+//! client that has this port among its endpoints would take it for a healthy one.
 
 use std::io::{self, Cursor};
 use std::pin::Pin;
@@ -74,10 +75,7 @@ impl PeerPages {
             }
             self.clone().answer(request)
         };
-        let limits = Limits {
-            streams: MAX_PEER_PAGE_CONNECTIONS,
-            ..Limits::default()
-        };
+        let limits = Limits::default();
         let (is_open, ended) = watch::channel(());
         let mut serving = Box::pin(connection(opened, answer, limits, places, ended));
         if timeout(PEER_PAGE_TIME, &mut serving).await.is_err() {
@@ -160,6 +158,7 @@ impl AsyncRead for Intercepted {
         // A node begins with a small length in little-endian order, so its second byte is no letter.
         if let Some((pages, from)) = self.unread.take()
             && let first @ [b'A'..=b'Z', b'A'..=b'Z', ..] = &buffer.filled()[start..]
+            && !first.starts_with(b"PRI")
         {
             let stream = std::mem::replace(&mut self.stream, Box::new(empty()));
             pages.spawn(first.to_vec(), stream, from);

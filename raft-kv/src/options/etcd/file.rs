@@ -113,28 +113,33 @@ fn identify(entry: &Entry, source: &str, findings: &mut Findings) -> Option<&'st
 }
 
 fn as_in_a_flag(setting: &Setting, entry: Entry) -> Result<String, &'static str> {
-    let Entry { value, form, .. } = entry;
-    let is_number = matches!(setting.kind, Kind::Number | Kind::Time);
-    match form {
-        _ if matches!(setting.support, Support::Ignored(_)) => {}
-        Form::Plain => {}
-        // Helm writes a large integer as `8.589934592e+09`.
-        Form::Float if is_number => {}
-        Form::Float => return Err("etcd reads it as a number, and rounds it. Put it in quotes"),
-        Form::LeadingZero => {
-            return Err(
-                "etcd drops its leading zero, and may read it as an octal number. Remove the zero \
-                 from a number, or put text in quotes",
-            );
-        }
-        Form::Nested => return Err("expected a list of plain values"),
-    }
+    let value = match (entry.form, setting.kind) {
+        _ if matches!(setting.support, Support::Ignored(_)) => entry.value,
+        (Form::Nested, _) => return Err("expected a list of plain values"),
+        (Form::Plain, Kind::Number | Kind::Time) => in_decimal(entry.value)?,
+        _ => entry.value,
+    };
     Ok(match setting.kind {
         // etcd reads YAML 1.1, which has more words for true and false.
         Kind::Switch if is_one_of(&value, &["yes", "y", "on"]) => "true".to_owned(),
         Kind::Switch if is_one_of(&value, &["no", "n", "off"]) => "false".to_owned(),
         Kind::Time if value.parse::<u64>().is_ok() => value + "ns",
         _ => value,
+    })
+}
+
+/// Converts a number of YAML 1.1, such as `10_000` or Helm's `8.589934592e+09`. Leaves other text.
+fn in_decimal(value: String) -> Result<String, &'static str> {
+    let number = value.replace('_', "");
+    if let [b'0', b'0'..=b'9', ..] = number.trim_start_matches(['+', '-']).as_bytes()
+        && number.parse::<i64>().is_ok()
+    {
+        return Err("etcd may read a number with a leading zero as octal. Remove the zero");
+    }
+    Ok(match number.parse::<yaml_serde::Number>() {
+        Ok(number) if number.is_f64() => number.as_f64().map_or(value, |it| it.to_string()),
+        Ok(number) => number.to_string(),
+        Err(_) => value,
     })
 }
 
@@ -203,8 +208,13 @@ peer-transport-security:
             ("name: \"a\"# tight", "--name=a"),
             ("name: |-\n  a", "--name=a"),
             ("name: \"1e+3\"", "--name=1e+3"),
-            ("name: '010'", "--name=010"),
-            ("name: \"1_0\"", "--name=1_0"),
+            ("name: 010", "--name=010"),
+            ("name: 1.10", "--name=1.10"),
+            (
+                "log-outputs: [0x1f, True, 1_0]",
+                "--log-outputs=0x1f,True,1_0",
+            ),
+            ("snapshot-count: '1e+3'", "--snapshot-count=1e+3"),
             ("snapshot-count: 10_000", "--snapshot-count=10000"),
             ("snapshot-count: 0x10", "--snapshot-count=16"),
             ("snapshot-count: 1e+04", "--snapshot-count=10000"),
@@ -257,7 +267,7 @@ peer-transport-security:
             ("a: b\nname: 'hush", "line 2"),
             ("name: a\n\0", "UTF-8"),
             ("name: a\nsnapshot-count: 010", "line 2"),
-            ("name: 1.10", "in quotes"),
+            (&"[".repeat(1_000_000), "too large"),
             ("name: [{a: hush}]", "plain values"),
             ("a:\n  b: hush\nname: c\nA:\n", "line 4: this section is"),
             ("x: &x {name: a}\nname: hush\n<<: *x", "line 3"),

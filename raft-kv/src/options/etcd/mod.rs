@@ -54,7 +54,7 @@ enum Kind {
     Other,
     /// As a flag, it needs no value.
     Switch,
-    /// In the configuration file, it may have an exponent.
+    /// In the configuration file, it may be any number of YAML.
     Number,
     /// In the configuration file, a number means nanoseconds.
     Time,

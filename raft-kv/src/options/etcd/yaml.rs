@@ -2,6 +2,9 @@
 //!
 //! The parser descends from libyaml, like etcd's. It lends each key as a slice of the text, which
 //! gives the key's line. An alias lends the same slices again.
+//!
+//! It passes on a number or a boolean without its spelling, unless it is asked for text. So a first
+//! pass finds those values, and a second one reads them as text.
 
 use std::collections::{HashMap, HashSet};
 use std::fmt;
@@ -15,6 +18,9 @@ const MAX_DEPTH: usize = 8;
 
 /// The maximum size of all keys and values, including the copies for aliases, in bytes.
 const MAX_EXPANDED: usize = 4 << 20;
+
+/// The maximum number of `[` and `{`. The parser's time grows with the square of their depth.
+const MAX_BRACKETS: usize = 500;
 
 /// The key that merges other sections into its own.
 const MERGE: &str = "<<";
@@ -33,14 +39,12 @@ pub(super) struct Entry {
     pub(super) is_template: bool,
 }
 
-/// The forms of values that only some settings accept.
+/// How a value is written.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Form {
+    /// Without quotes, so it may be a number.
     Plain,
-    /// A number with a fraction or an exponent, without quotes.
-    Float,
-    /// Several digits that begin with 0, without quotes.
-    LeadingZero,
+    Text,
     /// A list of sections.
     Nested,
 }
@@ -60,32 +64,14 @@ struct Field<'t> {
 
 /// Returns the entries of a document, in their order.
 pub(super) fn entries(text: &str) -> Result<Vec<Entry>, FileError> {
-    let mut reader = Reader {
-        text,
-        line_ends: text.match_indices('\n').map(|(at, _)| at).collect(),
-        visits: HashMap::new(),
-        depth: 0,
-        size: 0,
-    };
-    let mut found = None;
-    for document in yaml_serde::Deserializer::from_str(text) {
-        let node = reader.deserialize(document);
-        if reader.size > MAX_EXPANDED {
-            return Err(FileError::TooLarge);
-        }
-        match node.map_err(|error| FileError::Syntax(error.to_string()))? {
-            Node::Value(value, _) if value.is_empty() => {}
-            Node::Section(fields, _) if found.is_none() => found = Some(fields),
-            Node::Section(fields, _) => {
-                if let Some(first) = fields.first() {
-                    return Err(mistake(first.line, "expected only one document"));
-                }
-            }
-            _ => return Err(FileError::Syntax(EXPECTED.to_owned())),
-        }
+    if text.matches(['[', '{']).count() > MAX_BRACKETS {
+        return Err(FileError::TooLarge);
     }
-    let mut entries = Vec::new();
-    reader.flatten(found.unwrap_or_default(), "", false, &mut entries)?;
+    let mut first = Reader::new(text, HashSet::new());
+    first.document()?;
+    let (mut reader, mut entries) = (Reader::new(text, first.typed), Vec::new());
+    let fields = reader.document()?;
+    reader.flatten(fields, "", false, &mut entries)?;
     Ok(entries)
 }
 
@@ -98,12 +84,50 @@ struct Reader<'t> {
     line_ends: Vec<usize>,
     /// How often each section has been read, by the offset of its first key.
     visits: HashMap<usize, usize>,
+    /// The numbers of the nodes that are numbers or booleans.
+    typed: HashSet<usize>,
+    /// The number of the last node that was begun.
+    number: usize,
     depth: usize,
     /// What counts towards [`MAX_EXPANDED`] so far.
     size: usize,
 }
 
 impl<'t> Reader<'t> {
+    fn new(text: &'t str, typed: HashSet<usize>) -> Self {
+        Reader {
+            text,
+            line_ends: text.match_indices('\n').map(|(at, _)| at).collect(),
+            visits: HashMap::new(),
+            typed,
+            number: 0,
+            depth: 0,
+            size: 0,
+        }
+    }
+
+    /// Reads the only document that is not empty.
+    fn document(&mut self) -> Result<Vec<Field<'t>>, FileError> {
+        let mut found = Vec::new();
+        for document in yaml_serde::Deserializer::from_str(self.text) {
+            let node = self.deserialize(document);
+            if self.size > MAX_EXPANDED {
+                return Err(FileError::TooLarge);
+            }
+            match node.map_err(|error| FileError::Syntax(error.to_string()))? {
+                Node::Value(value, _) if value.is_empty() => {}
+                Node::Section(fields, _) if found.is_empty() => found = fields,
+                Node::Section(fields, _) => {
+                    if let Some(first) = fields.first() {
+                        return Err(mistake(first.line, "expected only one document"));
+                    }
+                }
+                _ => return Err(FileError::Syntax(EXPECTED.to_owned())),
+            }
+        }
+        Ok(found)
+    }
+
     fn offset(&self, lent: &str) -> usize {
         self.text.substr_range(lent).map_or(0, |range| range.start)
     }
@@ -114,12 +138,17 @@ impl<'t> Reader<'t> {
         self.size <= MAX_EXPANDED
     }
 
-    fn value<E: de::Error>(&mut self, value: impl ToString, form: Form) -> Result<Node<'t>, E> {
-        let value = value.to_string();
+    fn value<E: de::Error>(&mut self, value: &str, form: Form) -> Result<Node<'t>, E> {
         if !self.count(value.len()) {
             return Err(E::custom(FileError::TooLarge));
         }
-        Ok(Node::Value(value, form))
+        Ok(Node::Value(value.to_owned(), form))
+    }
+
+    /// Leaves the current node to the second pass.
+    fn postpone<E: de::Error>(&mut self) -> Result<Node<'t>, E> {
+        self.typed.insert(self.number);
+        self.value("", Form::Plain)
     }
 
     fn flatten(
@@ -217,8 +246,13 @@ impl<'t> DeserializeSeed<'t> for &mut Reader<'t> {
         if !self.count(0) {
             return Err(de::Error::custom(FileError::TooLarge));
         }
+        self.number += 1;
         self.depth += 1;
-        let node = from.deserialize_any(&mut *self);
+        let node = if self.typed.contains(&self.number) {
+            from.deserialize_str(&mut *self)
+        } else {
+            from.deserialize_any(&mut *self)
+        };
         self.depth -= 1;
         node
     }
@@ -239,46 +273,37 @@ impl<'t> Visitor<'t> for &mut Reader<'t> {
         self.value("", Form::Plain)
     }
 
-    fn visit_bool<E: de::Error>(self, value: bool) -> Result<Node<'t>, E> {
-        self.value(value, Form::Plain)
+    fn visit_bool<E: de::Error>(self, _: bool) -> Result<Node<'t>, E> {
+        self.postpone()
     }
 
-    fn visit_i64<E: de::Error>(self, value: i64) -> Result<Node<'t>, E> {
-        self.value(value, Form::Plain)
+    fn visit_i64<E: de::Error>(self, _: i64) -> Result<Node<'t>, E> {
+        self.postpone()
     }
 
-    fn visit_u64<E: de::Error>(self, value: u64) -> Result<Node<'t>, E> {
-        self.value(value, Form::Plain)
+    fn visit_u64<E: de::Error>(self, _: u64) -> Result<Node<'t>, E> {
+        self.postpone()
     }
 
-    // etcd reads longer integers as floating-point numbers.
-    fn visit_i128<E: de::Error>(self, value: i128) -> Result<Node<'t>, E> {
-        self.value(value, Form::Float)
+    fn visit_i128<E: de::Error>(self, _: i128) -> Result<Node<'t>, E> {
+        self.postpone()
     }
 
-    fn visit_u128<E: de::Error>(self, value: u128) -> Result<Node<'t>, E> {
-        self.value(value, Form::Float)
+    fn visit_u128<E: de::Error>(self, _: u128) -> Result<Node<'t>, E> {
+        self.postpone()
     }
 
-    fn visit_f64<E: de::Error>(self, value: f64) -> Result<Node<'t>, E> {
-        self.value(value, Form::Float)
+    fn visit_f64<E: de::Error>(self, _: f64) -> Result<Node<'t>, E> {
+        self.postpone()
     }
 
     fn visit_str<E: de::Error>(self, value: &str) -> Result<Node<'t>, E> {
-        self.value(value, Form::Plain)
+        self.value(value, Form::Text)
     }
 
-    /// The parser follows YAML 1.2, and so takes two kinds of etcd's numbers for text.
     fn visit_borrowed_str<E: de::Error>(self, value: &'t str) -> Result<Node<'t>, E> {
         let is_quoted = self.text[..self.offset(value)].ends_with(['"', '\'']);
-        let digits = value.strip_prefix(['+', '-']).unwrap_or(value);
-        let is_number = digits.starts_with(|it: char| it.is_ascii_digit())
-            && digits.bytes().all(|it| it.is_ascii_digit() || it == b'_');
-        match digits.starts_with('0') {
-            _ if is_quoted || !is_number => self.value(value, Form::Plain),
-            true => self.value(value, Form::LeadingZero),
-            false => self.value(value.replace('_', ""), Form::Plain),
-        }
+        self.value(value, if is_quoted { Form::Text } else { Form::Plain })
     }
 
     fn visit_seq<A: SeqAccess<'t>>(self, mut list: A) -> Result<Node<'t>, A::Error> {

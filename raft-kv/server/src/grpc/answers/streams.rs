@@ -98,12 +98,12 @@ impl LargeAnswer {
     pub(crate) async fn send<T>(mut self, bytes: usize, send: impl Future<Output = T>) -> T {
         // The answer and its encoding are in memory together.
         self.account.shrink(bytes.saturating_mul(2));
-        let sent = send.await;
+        let result = send.await;
         if let Some(delivered) = &mut self.delivered {
             let is_done = |total: &usize| total.wrapping_sub(self.delivered_before) >= bytes;
             let _ = delivered.wait_for(is_done).await;
         }
-        sent
+        result
     }
 }
 
