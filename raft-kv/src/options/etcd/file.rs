@@ -130,7 +130,7 @@ fn as_in_a_flag(setting: &Setting, entry: Entry) -> Result<String, &'static str>
 
 /// Converts a number of YAML 1.1, such as `10_000` or Helm's `8.589934592e+09`. Leaves other text.
 fn in_decimal(value: String) -> Result<String, &'static str> {
-    let number = value.replace('_', "");
+    let number = value.replace('_', "").to_ascii_lowercase();
     if let [b'0', b'0'..=b'9', ..] = number.trim_start_matches(['+', '-']).as_bytes()
         && number.parse::<i64>().is_ok()
     {
@@ -216,7 +216,7 @@ peer-transport-security:
             ),
             ("snapshot-count: '1e+3'", "--snapshot-count=1e+3"),
             ("snapshot-count: 10_000", "--snapshot-count=10000"),
-            ("snapshot-count: 0x10", "--snapshot-count=16"),
+            ("snapshot-count: 0X10", "--snapshot-count=16"),
             ("snapshot-count: 1e+04", "--snapshot-count=10000"),
             ("mode: 0644\nversion: 3.5\nhosts: [{a: b}]", ""),
             (
@@ -267,7 +267,7 @@ peer-transport-security:
             ("a: b\nname: 'hush", "line 2"),
             ("name: a\n\0", "UTF-8"),
             ("name: a\nsnapshot-count: 010", "line 2"),
-            (&"[".repeat(1_000_000), "too large"),
+            (&"[".repeat(1_000_000), "line 1: the file has more than 500"),
             ("name: [{a: hush}]", "plain values"),
             ("a:\n  b: hush\nname: c\nA:\n", "line 4: this section is"),
             ("x: &x {name: a}\nname: hush\n<<: *x", "line 3"),

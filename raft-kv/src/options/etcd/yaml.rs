@@ -64,8 +64,9 @@ struct Field<'t> {
 
 /// Returns the entries of a document, in their order.
 pub(super) fn entries(text: &str) -> Result<Vec<Entry>, FileError> {
-    if text.matches(['[', '{']).count() > MAX_BRACKETS {
-        return Err(FileError::TooLarge);
+    if let Some((at, _)) = text.match_indices(['[', '{']).nth(MAX_BRACKETS) {
+        let why = format!("the file has more than {MAX_BRACKETS} opening brackets and braces");
+        return Err(mistake(text[..=at].lines().count(), &why));
     }
     let mut first = Reader::new(text, HashSet::new());
     first.document()?;
