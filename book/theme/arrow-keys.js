@@ -1,5 +1,5 @@
 // mdBook turns the page on the left and right arrow keys, which must not interrupt a reader who is
-// working in a box that scrolls, or in something that runs.
+// searching, or working in a box that scrolls or in something that runs.
 (() => {
     "use strict";
 
@@ -25,14 +25,15 @@
         const { key, target } = event;
         const area = lastUsed && isOnScreen(lastUsed) ? lastUsed : board;
         const isPlain = !event.altKey && !event.ctrlKey && !event.metaKey && !event.shiftKey;
-        if (!area || !isPlain || target.matches("input, select, textarea") || target.closest(".lecture")) {
+        const isSearching = document.getElementById("mdbook-search-toggle").ariaExpanded === "true";
+        if (!(area || isSearching) || !isPlain || target.matches("input, select, textarea") || target.closest(".lecture")) {
             return;
         }
         if (key === "ArrowLeft" || key === "ArrowRight") {
             event.stopPropagation();
         }
         // A cluster's shortcuts also work when the focus is beside it.
-        const cluster = area.querySelector(".cluster");
+        const cluster = !isSearching && area.querySelector(".cluster");
         if (cluster && !cluster.contains(target) && isOnScreen(cluster)
             && !cluster.dispatchEvent(new KeyboardEvent("keydown", { key, cancelable: true }))) {
             event.preventDefault();

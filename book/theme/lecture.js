@@ -12,6 +12,17 @@
     const WIDTH = 1280;
     const HEIGHT = 720;
 
+    /** Each key's action, and the number of steps for a move. */
+    const KEYS = {
+        ArrowLeft: ["move", -1],
+        ArrowRight: ["move", 1],
+        PageUp: ["move", -1],
+        PageDown: ["move", 1],
+        n: ["openNotes"],
+        f: ["fillScreen"],
+        Escape: ["leave"],
+    };
+
     const main = document.querySelector("main");
 
     function create(tag, properties, ...children) {
@@ -22,12 +33,16 @@
 
     const button = (label, onclick) => create("button", { type: "button", onclick }, label);
 
+    const actionOf = (event) => (!event.altKey && !event.ctrlKey && !event.metaKey && KEYS[event.key]) || [];
+
     function openLecture() {
-        const frame = create("iframe", { title: "Lecture", src: "?lecture=first" });
-        const dialog = create("dialog", { className: "lecture-hall" }, frame);
+        const frame = create("iframe", { title: "Lecture", src: "?lecture=first", inert: true });
+        const dialog = create("dialog", { className: "lecture-hall", tabIndex: -1 }, frame);
         const listeners = new AbortController();
         let notesWindow;
-        let current;
+        let current = { title: "", cues: [], prose: [], place: location.href };
+        /** The steps that were asked for while a page was loading. */
+        let ahead = 0;
 
         function fit() {
             const scale = Math.max(1, Math.min(innerWidth / WIDTH, innerHeight / HEIGHT));
@@ -56,7 +71,7 @@
             }
             notesWindow.document.title = "Notes for the speaker";
             notesWindow.document.body.style.cssText = "font: 18px/1.5 sans-serif; margin: 1.5em";
-            notesWindow.onkeydown = ({ key }) => frame.contentWindow.postMessage({ key }, "*");
+            notesWindow.onkeydown = press;
             writeNotes();
         }
 
@@ -67,16 +82,49 @@
             if (document.fullscreenElement) {
                 document.exitFullscreen();
             }
-            location.assign(`./${current.place}`);
+            location.assign(current.place);
+        }
+
+        // Until this script runs in a page, mdBook's would take its keys. So they come here instead.
+        function turn({ href, by }) {
+            frame.inert = true;
+            dialog.focus();
+            ahead += by;
+            frame.contentWindow.location.replace(href);
+        }
+
+        function move({ by }) {
+            if (frame.inert) {
+                ahead += by;
+            } else {
+                frame.contentWindow.postMessage({ by }, "*");
+            }
         }
 
         function step(message) {
-            current = message;
+            const by = ahead;
+            [current, ahead, frame.inert] = [message, 0, false];
             frame.focus();
             writeNotes();
+            if (by !== 0) {
+                move({ by });
+            }
         }
 
-        const actions = { step, openNotes, fillScreen, leave };
+        function press(event) {
+            const [action, by] = actionOf(event);
+            event.stopPropagation();
+            if (action) {
+                event.preventDefault();
+            }
+            // A key that is held down would run far ahead of a slow page.
+            if (!(event.repeat && frame.inert)) {
+                actions[action]?.({ by });
+            }
+        }
+
+        const actions = { step, turn, move, openNotes, fillScreen, leave };
+        addEventListener("keydown", press, { capture: true, signal: listeners.signal });
         addEventListener("message", ({ source, data }) => {
             if (source === frame.contentWindow) {
                 actions[data.action]?.(data);
@@ -86,6 +134,7 @@
         fit();
         document.body.append(dialog);
         dialog.show();
+        dialog.focus();
         fillScreen();
     }
 
@@ -125,6 +174,7 @@
         const counter = create("span", { role: "status" });
         const send = (action, more) => parent.postMessage({ action, ...more }, "*");
         let index;
+        let isTurning = false;
 
         function show(wanted) {
             index = wanted;
@@ -135,45 +185,43 @@
             main.classList.toggle("pair", blocks.length === 2);
             main.scrollTop = 0;
             counter.textContent = `${index + 1} / ${steps.length}`;
-            const place = `${location.pathname.split("/").at(-1)}#${heading.id}`;
+            const place = `./${location.pathname.split("/").at(-1)}#${heading.id}`;
             send("step", { title: heading.textContent, cues, prose, place });
         }
 
         function move(by) {
-            if (steps[index + by]) {
-                show(index + by);
-            } else if (!main.querySelector(by > 0 ? ".notes.last" : ".notes.first")) {
+            const wanted = index + by;
+            const nearest = Math.max(0, Math.min(wanted, steps.length - 1));
+            if (isTurning) {
+                send("move", { by });
+            } else if (wanted === nearest || main.querySelector(by > 0 ? ".notes.last" : ".notes.first")) {
+                show(nearest);
+            } else {
                 const link = document.querySelector(`.nav-chapters.${by > 0 ? "next" : "previous"}`);
-                location.replace(`${link.href}?lecture=${by > 0 ? "first" : "last"}`);
+                isTurning = true;
+                send("turn", { href: `${link.href}?lecture=${by > 0 ? "first" : "last"}`, by: wanted - nearest - Math.sign(by) });
             }
         }
 
-        const keys = {
-            ArrowLeft: () => move(-1),
-            ArrowRight: () => move(1),
-            PageUp: () => move(-1),
-            PageDown: () => move(1),
-            n: () => send("openNotes"),
-            f: () => send("fillScreen"),
-            Escape: () => send("leave"),
-        };
+        const act = (action, by) => (action === "move" ? move(by) : send(action));
+        const buttonFor = (label, key) => button(label, () => act(...KEYS[key]));
         document.documentElement.addEventListener("keydown", (event) => {
             // mdBook listens on the document, and would turn the page.
             event.stopPropagation();
-            const isTaken = event.defaultPrevented || event.altKey || event.ctrlKey
-                || event.metaKey || (event.key.startsWith("Arrow") && event.target.matches("[type=range], select"));
-            if (!isTaken && keys[event.key]) {
+            const [action, by] = actionOf(event);
+            const isTaken = event.defaultPrevented || (event.key.startsWith("Arrow") && event.target.matches("[type=range], select"));
+            if (action && !isTaken) {
                 event.preventDefault();
-                keys[event.key]();
+                act(action, by);
             }
         });
-        addEventListener("message", ({ source, data }) => source === parent && keys[data.key]?.());
+        addEventListener("message", ({ source, data }) => source === parent && data.by && move(data.by));
         for (const link of main.querySelectorAll("a")) {
             link.target = "_blank";
         }
         main.after(create("nav", { className: "lecture-bar", ariaLabel: "Lecture" },
-            button("Back", keys.ArrowLeft), counter, button("Forward", keys.ArrowRight),
-            button("Notes", keys.n), button("Full screen", keys.f), button("Leave", keys.Escape)));
+            buttonFor("Back", "ArrowLeft"), counter, buttonFor("Forward", "ArrowRight"),
+            buttonFor("Notes", "n"), buttonFor("Full screen", "f"), buttonFor("Leave", "Escape")));
         document.documentElement.classList.add("lecture");
         show(opening === "last" ? steps.length - 1 : 0);
     }

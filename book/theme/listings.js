@@ -69,9 +69,11 @@
             addDiffButtons(code);
             continue;
         }
+        // Parts of a file are pasted one after another. In a terminal, a line break would run the command.
+        const ending = caption && !code.matches(".terminal") ? "\n" : "";
         const [title, text] = code.matches(".language-console")
             ? ["Copy the commands", commandsOf(code)]
-            : ["Copy to clipboard", code.textContent];
+            : ["Copy to clipboard", code.textContent.replace(/\n?$/, ending)];
         if (text !== "") {
             (caption ?? code).prepend(copyButton(title, text));
         }

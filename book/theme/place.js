@@ -7,7 +7,9 @@
     /** A move by more screens than this is a jump to another place. */
     const JUMP = 2;
     /** Pages that are only looked up, however long that takes. */
-    const LOOKED_UP = /\/(glossary|bibliography)\.html$/;
+    const LOOKED_UP = /^(reference\/(?!production)|glossary|bibliography|dependencies|course\/(protocol|raft-on-one-page))/;
+    /** The browser takes less than this many milliseconds to scroll to the end of a page. */
+    const SKIP_TIME = 1000;
 
     const pages = [...document.querySelectorAll(".toc ol > li > a")];
     const here = pages.find((link) => link.matches("[aria-current]"));
@@ -79,11 +81,25 @@
         }
     }
 
+    const unread = () => document.querySelector("main").getBoundingClientRect().bottom - innerHeight;
+    /** When a key sent the reader to the end, unless they have left it since. */
+    let skippedAt = null;
+
     function noteEnd() {
-        if (document.querySelector("main").getBoundingClientRect().bottom <= innerHeight) {
+        if (unread() > 0) {
+            skippedAt = performance.now() - skippedAt < SKIP_TIME ? skippedAt : null;
+        } else if (skippedAt === null) {
             localStorage.setItem(keyOf(here), "yes");
             here.classList.add("read");
         }
+    }
+
+    function goToEnd() {
+        if (unread() > JUMP * innerHeight) {
+            skippedAt = performance.now();
+        }
+        // The first frames of the jump would pass for reading.
+        endStretch();
     }
 
     const on = (type, work) => addEventListener(type, (event) => {
@@ -98,15 +114,14 @@
     if (here && parent === window) {
         on("pageshow", noteEnd);
         on("scroll", noteEnd);
-        if (!resume && !LOOKED_UP.test(here.pathname)) {
+        on("keydown", ({ key, metaKey }) => key === (metaKey ? "ArrowDown" : "End") && goToEnd());
+        if (!resume && !LOOKED_UP.test(here.href.slice(new URL(".", pages[0]).href.length))) {
             on("pageshow", beginStretch);
             on("scroll", followScrolling);
             // For a link to a section, this fires before "scroll" does. "hashchange" may not.
             on("popstate", endStretch);
             on("pagehide", endStretch);
             on("visibilitychange", catchUp);
-            // The first frames of a jump to the end would pass for reading.
-            on("keydown", ({ key, metaKey }) => key === (metaKey ? "ArrowDown" : "End") && endStretch());
         }
     }
 })();

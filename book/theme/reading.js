@@ -25,6 +25,15 @@
 
     document.getElementById("print-button").addEventListener("click", () => print());
 
+    // Safari before 18.4 lacks the selector with which the stylesheets unfold these on paper.
+    addEventListener("beforeprint", () => {
+        if (!CSS.supports("selector(::details-content)")) {
+            const folds = document.querySelectorAll(":is(.predict > *, main > :not(.program), .live-text *):is(details:not([open]))");
+            folds.forEach((it) => { it.open = true; });
+            addEventListener("afterprint", () => folds.forEach((it) => { it.open = false; }), { once: true });
+        }
+    });
+
     // When the page scrolls up, mdBook moves its menu bar above the viewport on the first scroll
     // event and makes it sticky on the second. Following a link fires only one event, as does
     // stepping through a diagram with reduced motion. That would leave the bar in the middle of the

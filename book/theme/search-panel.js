@@ -15,6 +15,33 @@
         });
     }
 
+    /** Puts the focus back, or else makes Tab continue from the text on the screen. */
+    function returnTo(element) {
+        element.focus({ preventScroll: true });
+        if (element === document.body || document.activeElement !== element) {
+            const block = [...document.querySelectorAll("main :is(h1, h2, h3, p, li, pre)")]
+                .find((it) => it.getBoundingClientRect().top > 0);
+            block?.setAttribute("tabindex", -1);
+            block?.focus({ preventScroll: true });
+            block?.blur();
+            block?.removeAttribute("tabindex");
+        }
+    }
+
+    // mdBook's Esc leaves the focus at the top of the page.
+    let [wasOpen, origin] = [false, document.body];
+    for (const type of ["keydown", "click"]) {
+        addEventListener(type, () => {
+            wasOpen = searchIcon.ariaExpanded === "true";
+            origin = wasOpen ? origin : document.activeElement;
+        }, { capture: true });
+    }
+    document.addEventListener("keydown", ({ isTrusted }) => {
+        if (isTrusted && wasOpen && searchIcon.ariaExpanded === "false") {
+            returnTo(origin);
+        }
+    });
+
     // The keys that page through the text would move it, unseen, instead of the results.
     const PAGING = { PageDown: 1, PageUp: -1, " ": 1, End: 1000, Home: -1000 };
     const results = document.getElementById("mdbook-searchresults-outer");
@@ -38,9 +65,10 @@
     // A query in the page's first address may have been handled before this script ran.
     restoreFragment(new URL(performance.getEntriesByType("navigation")[0]?.name ?? location).hash);
     for (const name of ["pushState", "replaceState"]) {
-        history[name] = (...values) => {
+        history[name] = (state, ...rest) => {
             const { hash } = location;
-            History.prototype[name].apply(history, values);
+            // mdBook would also drop what live/address.js stores with the address.
+            History.prototype[name].call(history, { ...history.state, ...state }, ...rest);
             restoreFragment(hash);
         };
     }

@@ -44,8 +44,13 @@
         }
     }
 
+    const toggle = document.getElementById("mdbook-sidebar-toggle-anchor");
     revealEntry();
-    document.getElementById("mdbook-sidebar-toggle-anchor").addEventListener("change", revealEntry);
+    toggle.addEventListener("change", revealEntry);
+    for (const { link } of sections) {
+        // Below this width, mdBook's sidebar pushes the text off the screen.
+        link.addEventListener("click", () => toggle.checked && innerWidth < 620 && toggle.click());
+    }
     for (const part of toc.querySelectorAll(":scope > details")) {
         part.addEventListener("toggle", () => {
             if (part.contains(entry)) {

@@ -3,9 +3,10 @@
 // A subclass has an `element`, `choose(script)`, which sets `game`, and `describe(at)`, which returns
 // the `marks` and the `parts` of the report for a frame.
 
+import { isFirstVisit, keep, onLink } from "./address.js";
 import { animate, phasesOf } from "./animation.js";
 import { button, html, keepingFocus, reducedMotion } from "./dom.js";
-import { decodeGame, isFirstVisit, remember } from "./links.js";
+import { decodeGame } from "./links.js";
 import { otherSides } from "./menu.js";
 import { Picture } from "./picture.js";
 import { verdict } from "./report.js";
@@ -53,7 +54,11 @@ export class Board {
 
     followLinks() {
         this.#openLink(isFirstVisit);
-        addEventListener("hashchange", () => this.#openLink(true));
+        onLink(() => this.#openLink(true));
+    }
+
+    remember() {
+        keep(this.game.fragment);
     }
 
     #openLink(scrolls) {
@@ -74,6 +79,8 @@ export class Board {
         const error = link.error ?? (script ? this.game.play(link.moves) : "This page has no such board.");
         if (error) {
             this.choose(this.game.script);
+        } else {
+            this.remember();
         }
         this.finish();
         if (scrolls) {
@@ -105,7 +112,7 @@ export class Board {
     jump(change) {
         const error = change();
         this.finish();
-        remember(this.game.fragment);
+        this.remember();
         this.revealReport();
         if (error) {
             this.announce("bad", error);
@@ -120,7 +127,7 @@ export class Board {
         if (error || reducedMotion.matches) {
             this.jump(() => error);
         } else {
-            remember(this.game.fragment);
+            this.remember();
             this.animate(this.game.made.at(-1), before);
         }
     }

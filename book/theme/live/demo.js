@@ -50,6 +50,8 @@ class Demo {
     #act(act) {
         if (this.player.ask({ act })) {
             this.player.setPlaying(true);
+            // On a small phone, the sentence begins below the screen.
+            this.report.scrollIntoView({ block: "nearest" });
         }
     }
 

@@ -57,21 +57,6 @@ export function decodeStory(fragment, id) {
     return { text: new TextDecoder().decode(bytes) };
 }
 
-/** After a reload or "Back", the browser restores the reading position, which a link must not disturb. */
-export const isFirstVisit = performance.getEntriesByType("navigation")[0]?.type === "navigate";
-
-export const addressOf = (fragment) => location.href.split("#")[0] + (fragment && `#${fragment}`);
-
-/** Puts a fragment into the address bar, so that a reload loses nothing. */
-export function remember(fragment) {
-    try {
-        history.replaceState(history.state, "", addressOf(fragment));
-    } catch (error) {
-        // Safari limits the rate. The next change tries again.
-        console.warn(error);
-    }
-}
-
 export function copyButton(label, content) {
     const element = button(label, async () => {
         const text = String(content());

@@ -1,15 +1,18 @@
 // A running cluster with all controls: the playground, and the runs that chapters let readers continue.
 
+import { isFirstVisit, keep, onLink } from "./address.js";
 import { forMessage, forNode, newSeed } from "./choices.js";
 import { button, html, keepingFocus, mount, reducedMotion, render, select } from "./dom.js";
 import { loadEngine } from "./engine.js";
 import { Events, ticks } from "./events.js";
-import { copyButton, isFirstVisit, remember, withoutPunctuation } from "./links.js";
+import { copyButton, withoutPunctuation } from "./links.js";
 import { Picture } from "./picture.js";
 import { Player } from "./player.js";
 
 const SPEEDS = [0.25, 0.5, 1, 2, 4];
 const SIZES = [1, 2, 3, 4, 5, 6, 7];
+/** The number of replaced runs that "Undo" can bring back. */
+const MOST_REPLACED = 20;
 
 function sharedRun() {
     const [, version, data] = /^#(p\d+\.)(.*)$/.exec(location.hash) ?? [];
@@ -19,8 +22,8 @@ function sharedRun() {
 class Playground {
     events = new Events();
     opening = 0;
-    /** The last run that was put into the address. */
-    #remembered;
+    /** Links to the runs that new clusters have replaced. */
+    #replaced = [];
 
     constructor(place, engine, root) {
         const { link } = place.dataset;
@@ -34,7 +37,7 @@ class Playground {
             ArrowLeft: () => player.back(),
             w: () => player.ask({ act: { write: {} } }),
             r: () => player.ask({ act: { read: {} } }),
-            u: () => player.ask({ undo: true }),
+            u: () => this.#undo(),
             m: () => {
                 player.setPlaying(false);
                 picture.shortcut("m")();
@@ -46,7 +49,7 @@ class Playground {
         this.undo = button("Undo", keys.u);
         this.replay = button("Play from the start", () => this.#replay());
         this.add = button("Add node", () => player.ask({ act: { add: player.state.nodes.length + 1 } }));
-        this.size = select("Nodes", SIZES.map((it) => [it, it]), 3, () => this.#begin());
+        this.size = select("Nodes", SIZES.map((it) => [it, it]), 3, () => this.#replace());
         this.clock = html("span", "clock");
         const speed = select("Speed", SPEEDS.map((it) => [it, `${it}×`]), 1, (value) => {
             player.speed = Number(value);
@@ -57,7 +60,7 @@ class Playground {
                 button("Write", keys.w), button("Read", keys.r), this.undo, this.clock),
             this.events.element,
             html("div", "tools", speed.parentNode, !link && this.size.parentNode, this.add, this.replay,
-                button(link ? "Start over" : "New cluster", () => this.#begin(link)),
+                link ? button("Start over", () => this.#begin(link)) : button("New cluster", () => this.#replace()),
                 copyButton("Copy link", () => {
                     player.setPlaying(false);
                     return new URL(`playground.html#${player.state.link}`, root);
@@ -70,15 +73,25 @@ class Playground {
             this.play.focus({ preventScroll: true });
             isFirstVisit && this.element.scrollIntoView({ block: "nearest" });
         }
-        addEventListener("hashchange", () => !link && this.#followAddress());
+        onLink(() => {
+            if (!link && sharedRun()) {
+                this.#replaced = [];
+                this.#begin(sharedRun());
+            }
+        });
     }
 
-    #followAddress() {
-        if (sharedRun()) {
-            this.#begin(sharedRun());
-        } else if (this.#remembered) {
-            // A link to a section has replaced the run, which a reload would then lose.
-            remember(this.#remembered);
+    #replace() {
+        this.#replaced = [...this.#replaced, this.player.state.link].slice(-MOST_REPLACED);
+        this.#begin();
+    }
+
+    #undo() {
+        if (this.player.state.undo || this.#replaced.length === 0) {
+            this.player.ask({ undo: true });
+        } else {
+            this.opening = 0;
+            this.#begin(this.#replaced.pop());
         }
     }
 
@@ -114,7 +127,7 @@ class Playground {
         keepingFocus(this.element, () => {
             this.pictures[0].show(state);
             this.add.disabled = nodes.length >= SIZES.length;
-            this.undo.disabled = !state.undo;
+            this.undo.disabled = !state.undo && this.#replaced.length === 0;
             this.back.disabled = this.replay.disabled = now === 0;
             this.play.disabled = Boolean(violation);
         });
@@ -127,8 +140,7 @@ class Playground {
         // An untouched cluster leaves the address alone, because that may name a section of the page.
         const isWorthKeeping = isPlaying ? state.undo && told.length > 0 : now > this.opening || sharedRun();
         if (!this.place.dataset.link && isWorthKeeping) {
-            this.#remembered = state.link;
-            remember(state.link);
+            keep(state.link);
         }
     }
 

@@ -1,8 +1,9 @@
 // Asks one problem at a time. Its address is `#q1.NUMBER`, in which 1 is the generator's version.
 
+import { addressOf, keep, onLink } from "./address.js";
 import { button, html, loadStyle, mount } from "./dom.js";
 import { loadEngine } from "./engine.js";
-import { addressOf, copyButton, remember, withoutPunctuation } from "./links.js";
+import { copyButton, withoutPunctuation } from "./links.js";
 import { Replay } from "./replay.js";
 import { verdict } from "./report.js";
 import { termsTable } from "./terms.js";
@@ -23,13 +24,14 @@ class Practice {
         this.element = mount(place, "Practice problems", [html("div", "head", this.#title, tools), this.#problem, this.#feedback], () => null);
         this.#ask(1);
         this.#followLink();
-        addEventListener("hashchange", () => this.#followLink());
+        onLink(() => this.#followLink());
     }
 
     #followLink() {
         const number = withoutPunctuation(location.hash).match(/^#q1\.([1-9]\d{0,8})$/)?.[1];
         if (number) {
             this.#ask(Number(number));
+            keep(`q1.${number}`);
         } else if (/^#q\d/.test(location.hash)) {
             this.#ask(1);
             this.#problem.prepend(verdict("bad", "The link does not work.", "It is damaged, or needs a newer edition of the book."));
@@ -38,7 +40,7 @@ class Practice {
 
     #go(by) {
         this.#ask(Math.min(this.number + by, LAST));
-        remember(`q1.${this.number}`);
+        keep(`q1.${this.number}`);
         this.#title.focus({ preventScroll: true });
         this.element.scrollIntoView({ block: "nearest" });
         // A problem can be taller than a phone's screen.

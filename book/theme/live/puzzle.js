@@ -1,11 +1,12 @@
 // A puzzle, or the game of all of them: the goal, the rule, hints, the solution and the replay.
 
+import { addressOf, branch } from "./address.js";
 import { pause } from "./animation.js";
 import { Board } from "./board.js";
 import { button, html, mount, reducedMotion, render } from "./dom.js";
 import { loadEngine } from "./engine.js";
 import { Game } from "./game.js";
-import { addressOf, copyButton } from "./links.js";
+import { copyButton } from "./links.js";
 import { conclusion, narration } from "./report.js";
 import { keepSolution, scoreboard, showFinale, solutionOf } from "./score.js";
 
@@ -90,7 +91,7 @@ class Puzzle extends Board {
     #solve() {
         // The browser's "Back" returns to the reader's own moves.
         if (!this.game.isGuided && this.game.position > 0) {
-            history.pushState(null, "");
+            branch();
         }
         this.#setRule(false, 0, this.game.steps);
     }

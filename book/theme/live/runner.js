@@ -1,9 +1,10 @@
 // Lets the reader change a chapter's story, and runs it. `tools/stories` is its engine.
 
+import { addressOf, remember } from "./address.js";
 import { button, html, keepingFocus, loadStyle, reducedMotion } from "./dom.js";
 import { Editor } from "./editor.js";
 import { loadEngine } from "./engine.js";
-import { addressOf, copyButton, decodeStory, encodeStory, remember } from "./links.js";
+import { copyButton, decodeStory, encodeStory } from "./links.js";
 import { Palette } from "./palette.js";
 import { Playback } from "./playback.js";
 import { Verdict } from "./verdict.js";
@@ -188,19 +189,6 @@ class Runner {
         this.editor.mark(run.steps.filter((it) => it.failure || it.error).map((it) => it.lines[0]));
     }
 }
-
-// Open stories make the page longer, so the browser alone would restore the wrong position. start.js reads this.
-addEventListener("pagehide", () => {
-    const ids = [...document.querySelectorAll(".runner:has(> [aria-expanded=true])")].map((it) => it.dataset.story);
-    const boxes = [...document.querySelector("main").children].map((it) => it.getBoundingClientRect());
-    const at = boxes.findIndex((it) => it.bottom > 0);
-    const unfolded = [...document.querySelectorAll("main > details")].map((it) => it.open);
-    try {
-        sessionStorage.setItem(`stories:${location.pathname}`, JSON.stringify({ ids, unfolded, at, top: boxes[at].top }));
-    } catch {
-        // Storage is blocked or full.
-    }
-});
 
 /** `saved` is the reader's version of the story, which the storage has under `key`, or null. */
 export async function open(place, { engine, folder, key, saved }) {

@@ -1,7 +1,8 @@
 // The reader's solutions. The tour and the page of puzzles share this record.
 
+import { addressOf } from "./address.js";
 import { button, classes, html } from "./dom.js";
-import { addressOf, copyButton } from "./links.js";
+import { copyButton } from "./links.js";
 
 /** Stands in for the browser's storage where that is blocked or full. */
 const solvedHere = new Map();

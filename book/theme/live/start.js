@@ -150,15 +150,36 @@
     addEventListener("hashchange", followLink);
     followLink();
 
-    async function reopenStories() {
-        const key = `stories:${location.pathname}`;
-        const last = JSON.parse(sessionStorage.getItem(key));
-        sessionStorage.removeItem(key);
-        if (last && !isFirstVisit) {
-            document.querySelectorAll("main > details").forEach((it, at) => { it.open = last.unfolded[at]; });
-            await Promise.all(last.ids.map((id) => stories.get(id)()));
-            scrollBy(0, document.querySelector("main").children[last.at].getBoundingClientRect().top - last.top);
+    // Open folds and stories make the page longer, so the browser alone would restore the wrong position.
+    const OPENED = `opened:${location.pathname}`;
+    const main = document.querySelector("main");
+    const folds = [...main.querySelectorAll("details")];
+
+    function noteOpened() {
+        const ids = runners.filter((it) => it.querySelector(":scope > [aria-expanded=true]")).map((it) => it.dataset.story);
+        const unfolded = folds.map((it) => it.open);
+        const boxes = [...main.children].map((it) => it.getBoundingClientRect());
+        const at = boxes.findIndex((it) => it.bottom > 0);
+        try {
+            sessionStorage.removeItem(OPENED);
+            if (ids.length > 0 || unfolded.includes(true)) {
+                sessionStorage.setItem(OPENED, JSON.stringify({ ids, unfolded, at, top: boxes[at]?.top }));
+            }
+        } catch {
+            // Storage is blocked or full.
         }
     }
-    addEventListener("load", () => reopenStories().catch(() => {}));
+
+    async function reopen() {
+        const last = JSON.parse(sessionStorage.getItem(OPENED));
+        if (last && !isFirstVisit) {
+            folds.forEach((it, at) => { it.open = last.unfolded[at]; });
+            await Promise.all([document.fonts.ready, ...last.ids.map((id) => stories.get(id)())]);
+            // listings.js sets a whole program once it has unfolded.
+            await new Promise(requestAnimationFrame);
+            scrollBy(0, main.children[last.at].getBoundingClientRect().top - last.top);
+        }
+    }
+    addEventListener("pagehide", noteOpened);
+    addEventListener("load", () => reopen().catch(() => {}));
 })();

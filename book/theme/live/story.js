@@ -1,11 +1,12 @@
 // The stage of a tour page. It shows the step whose passage the reader has scrolled to.
 
+import { isFirstVisit, remember } from "./address.js";
 import { animate, phasesOf } from "./animation.js";
 import { Board } from "./board.js";
 import { button, html, mount, reducedMotion } from "./dom.js";
 import { loadEngine } from "./engine.js";
 import { Game } from "./game.js";
-import { copyButton, isFirstVisit, remember } from "./links.js";
+import { copyButton } from "./links.js";
 import { conclusion, narration } from "./report.js";
 
 /** Milliseconds for which an event stays on the stage, and for a whole step at most. */
@@ -184,6 +185,11 @@ class Story extends Board {
         this.isMidStep = true;
         this.show(game.result.frames.length - 1);
         animate(phases, this.animation.signal, LONGEST_STEP, (part) => this.report.style.setProperty("--played", `${part * 100}%`));
+    }
+
+    /** A game belongs to its passage, so a link to a section leaves it behind. */
+    remember() {
+        remember(this.game.fragment);
     }
 
     /** The stage is pinned. In a low window, scrolling it to its report would hide the way back to the story. */

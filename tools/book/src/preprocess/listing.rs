@@ -44,7 +44,7 @@ pub(crate) fn expand(
     }
     let caption = listing
         .readers_name()
-        .map_or_else(|| listing.shown.clone(), instruction::only_to_read);
+        .map_or_else(|| listing.caption(), instruction::only_to_read);
     Ok(figure(&caption, &fence.info, &listing.lines))
 }
 
@@ -71,6 +71,16 @@ impl Listing {
             .strip_prefix("sittings/")
             .and_then(|it| it.split_once('/'));
         start::Chapter::of_name(folder).map(|_| in_sitting.map_or(in_chapter, |it| it.1))
+    }
+
+    /// An example is shown in parts with no text between them, so each part's anchor names it.
+    fn caption(&self) -> String {
+        match &self.anchor {
+            Some(anchor) if self.shown.contains("/examples/") => {
+                format!("{}{}{anchor}", self.shown, instruction::SEPARATOR)
+            }
+            _ => self.shown.clone(),
+        }
     }
 
     /// The file's path, relative to the root of the repository.

@@ -1,6 +1,7 @@
 //! Changes a single page: adds its description for search engines and previews, and corrects what
 //! mdBook's template gets wrong for screen readers.
 
+use std::borrow::Cow;
 use std::fmt::Write;
 use std::path::{Path, PathBuf};
 use std::sync::LazyLock;
@@ -50,7 +51,7 @@ pub(super) fn amend(
     context: &PageContext<'_>,
 ) -> (String, Vec<Problem>) {
     let mut page = keep_options_whole(&correct_content(&title_boxes(text)));
-    page = add_print_button(&page);
+    page = add_print_button(&drop_unused_lecture(&page));
     if let Kind::Page { canonical } = kind {
         // The print page is for paper, and stacking all its tables would slow its loading.
         page = place::show(&tables::fit(&page), canonical, context.contents);
@@ -58,6 +59,7 @@ pub(super) fn amend(
     let mut problems = Vec::new();
     let mut changes = Vec::from(changes(path, context));
     changes.extend(sidebar_changes(&context.sidebar.render(text, path)));
+    changes.extend(theme_names());
     if *kind != Kind::Print && page.contains("<div class=\"cover") {
         changes.extend(cover_changes());
     }
@@ -98,6 +100,16 @@ fn keep_options_whole(text: &str) -> String {
 pub(super) fn title_boxes(text: &str) -> String {
     text.replace("Tip</p>\n<p><strong>Predict.</strong> ", "Predict</p>\n<p>")
         .replace("Note</p>\n<p><strong>Rust.</strong> ", "Rust</p>\n<p>")
+}
+
+/// Leaves out the lecture's script and stylesheet, unless the page has notes for a speaker.
+fn drop_unused_lecture(text: &str) -> Cow<'_, str> {
+    static FILES: LazyLock<Regex> =
+        LazyLock::new(|| pattern(r#"<(link|script) [^>]*/lecture[^/"]*\.(css">|js"></script>)"#));
+    if text.contains("<aside class=\"notes") {
+        return text.into();
+    }
+    FILES.replace_all(text, "")
 }
 
 /// Adds a button that prints the current page. It needs JavaScript; without it, the stylesheet shows
@@ -209,6 +221,16 @@ fn sidebar_changes(sidebar: &str) -> [(&'static Regex, String); 3] {
         (contents, sidebar.replace('$', "$$")),
         (checkbox, "$0 aria-label=\"Table of contents\"".into()),
     ]
+}
+
+/// Returns the replacements that make each theme's name say whether it is light or dark.
+fn theme_names() -> impl Iterator<Item = (&'static Regex, String)> {
+    static PLACES: LazyLock<[Regex; 4]> = LazyLock::new(|| {
+        ["rust", "coal", "navy", "ayu"]
+            .map(|id| pattern(&format!(r#"(id="mdbook-theme-{id}">)\w+"#)))
+    });
+    let names = ["Light beige", "Dark grey", "Dark blue", "Dark"];
+    PLACES.iter().zip(names.map(|name| format!("${{1}}{name}")))
 }
 
 /// Returns the replacements for a page that begins with a `div.cover`, which takes the whole width
