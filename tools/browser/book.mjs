@@ -9,6 +9,7 @@ import * as listings from './checks/listings.mjs';
 import * as pages from './checks/page.mjs';
 import * as place from './checks/place.mjs';
 import * as plain from './checks/plain.mjs';
+import * as reading from './checks/reading.mjs';
 import * as search from './checks/search.mjs';
 import * as tables from './checks/tables.mjs';
 import * as tour from './checks/tour.mjs';
@@ -102,7 +103,7 @@ export function jobs(folder, address, wanted, found, loaded, only = []) {
         list.push(({ browser }) => search.checkResults(browser, address, desk, found));
         list.push(({ browser }) => search.checkFolds(browser, address, phone, found));
         list.push(({ browser }) => search.checkFailure(browser, address, phone, found));
-        list.push(...keyboard.jobs(address, found));
+        list.push(...keyboard.jobs(address, found), ...reading.jobs(address, found));
     }
     if (wanted === '' || wanted === 'tour') {
         list.push(...tour.jobs(address, all, found));

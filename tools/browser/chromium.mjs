@@ -3,9 +3,8 @@
 // It is always the system's Chromium or Chrome, and it can reach only this machine. Nothing is
 // downloaded.
 
-import { accessSync, constants } from 'node:fs';
-import { delimiter, isAbsolute, join } from 'node:path';
 import { chromium } from 'playwright-core';
+import { onPath } from './programs.mjs';
 
 // The headless shell is Chromium without its user interface, and is faster.
 const NAMES = ['chromium-headless-shell', 'chromium', 'chromium-browser', 'google-chrome'];
@@ -22,22 +21,9 @@ const FLAGS = [
     '--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1',
 ];
 
-function isProgram(path) {
-    try {
-        accessSync(path, constants.X_OK);
-        return true;
-    } catch {
-        return false;
-    }
-}
-
 /** The browser's path, or null: CHROMIUM if it is set, otherwise the first of `NAMES` on PATH. */
 export function find(environment = process.env) {
-    const folders = (environment.PATH ?? '').split(delimiter).filter(Boolean);
-    const look = (name) => (isAbsolute(name) ? [name] : folders.map((it) => join(it, name)))
-        .find(isProgram);
-    const names = environment.CHROMIUM ? [environment.CHROMIUM] : NAMES;
-    return names.map(look).find(Boolean) ?? null;
+    return onPath(environment.CHROMIUM ? [environment.CHROMIUM] : NAMES, environment);
 }
 
 export async function launch() {

@@ -48,8 +48,11 @@ function pathOf(url) {
     }
 }
 
-/** Starts the server. The returned `address` is the site's root URL and ends in `/`. */
-export async function serve(folder) {
+/**
+ * Starts the server. The returned `address` is the site's root URL and ends in `/`. If there is a
+ * `script`, it runs first in every page.
+ */
+export async function serve(folder, script) {
     const prefix = prefixOf(folder);
     const server = createServer((request, response) => {
         const found = fileFor(folder, prefix, pathOf(request.url));
@@ -57,7 +60,11 @@ export async function serve(folder) {
         response.writeHead(found === null ? 404 : 200, {
             'content-type': TYPES[extname(file)] ?? 'application/octet-stream',
         });
-        createReadStream(file).pipe(response);
+        if (script && extname(file) === '.html') {
+            response.end(readFileSync(file, 'utf8').replace('<head>', () => `<head><script>${script}</script>`));
+        } else {
+            createReadStream(file).pipe(response);
+        }
     });
     await new Promise((resolve, reject) => {
         server.once('error', reject);

@@ -178,6 +178,42 @@ async function experimentsNameTheMenuItems(page, address) {
     }
 }
 
+async function keysInTheSearch(page, address) {
+    const searchAndClose = async () => {
+        await page.keyboard.press('/');
+        await page.keyboard.type('quorum');
+        await page.locator('#mdbook-searchresults a').first().waitFor();
+        await page.keyboard.press('ArrowDown');
+        const turns = await turnsThePage(page, 'ArrowRight');
+        await page.keyboard.press('Escape');
+        return turns;
+    };
+    await page.goto(`${address}05-three-nodes.html`);
+    await page.evaluate(() => scrollTo(0, 5000));
+    await page.evaluate(settled);
+    const turns = await searchAndClose();
+    await page.keyboard.press('Tab');
+    const before = await page.evaluate(focused);
+    assert.ok(before.inMain && await page.evaluate(() => scrollY) > 4000, `after the search, Tab leads to ${before.name}`);
+    await searchAndClose();
+    assert.deepEqual(await page.evaluate(focused), before, 'the search does not give the focus back');
+    assert.ok(!turns, 'ArrowRight turns the page in the results');
+}
+
+async function tabBackwards(page, address) {
+    await page.goto(`${address}01-single-node-cluster.html`);
+    await page.locator('.nav-wrapper a').first().focus();
+    for (let stop = 0; stop < 50; stop += 1) {
+        await page.keyboard.press('Shift+Tab');
+        await page.evaluate(settled);
+        const isCovered = await page.evaluate(() => (
+            document.querySelector('main :focus')?.getBoundingClientRect().top
+                < document.getElementById('mdbook-menu-bar').getBoundingClientRect().bottom - 1
+        ));
+        assert.ok(!isCovered, `the menu bar covers ${(await page.evaluate(focused))?.name}`);
+    }
+}
+
 export function jobs(address, found) {
     const [phone, laptop] = [{ width: 375, height: 553, theme: 'light' }, { width: 1280, height: 720, theme: 'light' }];
     return [
@@ -185,6 +221,8 @@ export function jobs(address, found) {
         [arrowsInAChaptersStory, laptop],
         [arrowsInTheToursStory, laptop],
         [keysBesideThePlayground, laptop],
+        [keysInTheSearch, laptop],
+        [tabBackwards, laptop],
         [experimentsNameTheMenuItems, laptop],
     ].map(([run, view]) => async ({ browser }) => {
         const context = await open(browser, view, { viewport: { width: view.width, height: view.height } });

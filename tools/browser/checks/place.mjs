@@ -124,9 +124,11 @@ async function glanceElsewhere(page, site) {
     await page.evaluate(() => scrollTo(0, 0));
     await page.evaluate(settled);
     await expectKept('a jump to the end and to the top');
-    await visit(tab, `${site}glossary.html`);
-    await readOn(tab);
-    await expectKept('a long look at the glossary');
+    for (const name of ['glossary', 'reference/troubleshooting', 'reference/operating', 'course/protocol']) {
+        await visit(tab, `${site}${name}.html`);
+        await readOn(tab);
+        await expectKept(`a long look at ${name}`);
+    }
 
     await visit(tab, `${site}12-write-ahead-log.html`);
     await readOn(tab);

@@ -96,6 +96,42 @@ async function lecture(page, address, names, tell) {
     await page.waitForURL((url) => url.pathname.endsWith(names.at(-1)));
 }
 
+/** Presses keys while a page has mdBook's script, but not yet the lecture's. */
+async function hurriedLecture(page, address, names) {
+    await page.goto(address + names[0]);
+    let gate;
+    await page.route(/\/lecture[^/]*\.js/, (route) => (gate ? gate.resolve(route) : route.continue()));
+    const whileLoading = async (begin, keys) => {
+        gate = Promise.withResolvers();
+        await begin();
+        const route = await gate.promise;
+        gate = null;
+        await page.frames().at(-1).waitForFunction(() => document.getElementById('sidebar-button'));
+        for (const key of keys) {
+            await page.keyboard.press(key);
+        }
+        await route.continue().catch(() => {});
+    };
+    const expectStep = async (name, step) => {
+        const frame = page.frames().at(-1);
+        await frame.waitForFunction(() => document.hasFocus() && document.readyState === 'complete');
+        assert.match(frame.url(), new RegExp(`${name}\\?lecture=`), 'a key leads out of the lecture');
+        await frame.locator('.lecture-bar span').getByText(step).waitFor();
+    };
+    const press = (key, times) => async () => {
+        for (let count = 0; count < times; count += 1) {
+            await page.keyboard.press(key);
+        }
+    };
+    await whileLoading(() => page.getByRole('button', { name: 'Show as a lecture' }).click(), ['ArrowRight', 'ArrowRight']);
+    await expectStep(names[0], /^3 \//);
+    const steps = Number((await page.frames().at(-1).locator('.lecture-bar span').textContent()).split('/')[1]);
+    await whileLoading(press('ArrowRight', steps - 1), ['ArrowRight', 'PageDown', 's', 'ArrowLeft']);
+    await expectStep(names[1], /^3 \//);
+    await whileLoading(press('ArrowLeft', 3), ['Escape']);
+    await page.waitForURL((url) => url.pathname.endsWith(names[1]));
+}
+
 async function handout(page, address) {
     await page.goto(address + HANDOUT);
     const margin = { top: '12mm', right: '12mm', bottom: '12mm', left: '12mm' };
@@ -109,7 +145,7 @@ async function handout(page, address) {
 /** The jobs for the tour. `all` lists pages in the book's order, including all of the tour's. */
 export function jobs(address, all, found) {
     const names = all.filter((name) => name.startsWith('tour/') && name !== QUESTIONS);
-    return [lecture, predictions, openings, handout].map((check) => Object.assign(async ({ browser }) => {
+    return [lecture, hurriedLecture, predictions, openings, handout].map((check) => Object.assign(async ({ browser }) => {
         const context = await open(browser, VIEW, { viewport: { width: VIEW.width, height: 1080 } });
         const tell = (error) => (
             found(`the tour's ${check.name}`, nameOf(VIEW), error.message.split('\n')[0])

@@ -6,7 +6,8 @@ import { placeOf, settled } from '../checks/in-page.mjs';
 import { ARCADE } from './answers.mjs';
 import { passUntil } from './clock.mjs';
 import { Cluster } from './cluster.mjs';
-import { LAPTOP, moving, SHORT } from './screens.mjs';
+import { checkInView } from './legibility.mjs';
+import { LAPTOP, moving, NARROWEST, SHORT, SHORTEST } from './screens.mjs';
 
 const MOST_KB = 700;
 
@@ -31,6 +32,29 @@ async function crashTheLeader(visit) {
     await passUntil(cluster.find('.bubble.yes', 'x = 2'), 'the new leader confirms no write');
     await cluster.press(`Restart ${leader}`);
     await passUntil(cluster.find('.disc', `${leader} follower x = 2`), 'the old leader does not catch up');
+}
+
+async function seeTheCrash(visit) {
+    const cluster = await Cluster.open(visit);
+    await visit.page.evaluate(() => scrollTo(0, 0));
+    await cluster.press('Crash the leader');
+    await visit.page.evaluate(settled);
+    for (const part of [cluster.find('.report'), cluster.button('Restart n1'), cluster.find('.disc')]) {
+        await checkInView(visit, part, 'after the crash');
+    }
+}
+
+async function seeTheFirstInstruction(visit) {
+    await visit.page.locator('.advice').waitFor();
+    await visit.page.evaluate(settled);
+    await checkInView(visit, visit.page.locator('.advice'), 'on arrival');
+}
+
+async function readTwoBubbles(visit) {
+    const board = await Cluster.open(visit);
+    await board.openLink('b1.split-brain.off.isolate-1.write-1.write-1.3');
+    const [bubble, node] = [await board.find('.bubble').nth(1).boundingBox(), await board.find('.disc').nth(1).boundingBox()];
+    assert.ok(bubble.y + bubble.height <= node.y, "n2 covers Ada's second bubble");
 }
 
 async function findTheTour({ page, screen }) {
@@ -62,6 +86,9 @@ async function weigh(visit) {
 export const checks = () => [
     ['index.html', moving(LAPTOP), crashTheLeader],
     ['index.html', moving(SHORT), crashTheLeader],
+    ['index.html', SHORTEST, seeTheCrash],
+    [ARCADE, SHORTEST, seeTheFirstInstruction],
+    [ARCADE, NARROWEST, readTwoBubbles],
     ['index.html', SHORT, findTheTour],
     ['index.html', LAPTOP, weigh],
     ...['index.html', ARCADE].map((name) => [name, LAPTOP, closeTheSidebar]),

@@ -8,6 +8,7 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { listen } from '../checks/page.mjs';
 import { close, nameOf, open } from '../views.mjs';
+import * as addresses from './address.mjs';
 import * as boards from './boards.mjs';
 import { installClock } from './clock.mjs';
 import * as comparison from './comparison.mjs';
@@ -24,7 +25,7 @@ import * as puzzles from './puzzles.mjs';
 import * as runner from './runner.mjs';
 import * as stories from './stories.mjs';
 
-const MODULES = [puzzles, stories, runner, editor, problems, boards, links, messages, frontPage, motion, playground, loading, comparison, layout];
+const MODULES = [puzzles, stories, runner, editor, problems, boards, links, addresses, messages, frontPage, motion, playground, loading, comparison, layout];
 
 /** Runs in the page. New clusters then get the same seeds in every run. */
 function seedRandom() {
