@@ -36,13 +36,14 @@
     const actionOf = (event) => (!event.altKey && !event.ctrlKey && !event.metaKey && KEYS[event.key]) || [];
 
     function openLecture() {
-        const frame = create("iframe", { title: "Lecture", src: "?lecture=first", inert: true });
+        const frame = create("iframe", { title: "Lecture", src: "?lecture=first" });
         const dialog = create("dialog", { className: "lecture-hall", tabIndex: -1 }, frame);
         const listeners = new AbortController();
         let notesWindow;
         let current = { title: "", cues: [], prose: [], place: location.href };
         /** The steps that were asked for while a page was loading. */
         let ahead = 0;
+        let isLoading = true;
 
         function fit() {
             const scale = Math.max(1, Math.min(innerWidth / WIDTH, innerHeight / HEIGHT));
@@ -87,14 +88,14 @@
 
         // Until this script runs in a page, mdBook's would take its keys. So they come here instead.
         function turn({ href, by }) {
-            frame.inert = true;
+            isLoading = true;
             dialog.focus();
             ahead += by;
             frame.contentWindow.location.replace(href);
         }
 
         function move({ by }) {
-            if (frame.inert) {
+            if (isLoading) {
                 ahead += by;
             } else {
                 frame.contentWindow.postMessage({ by }, "*");
@@ -103,7 +104,7 @@
 
         function step(message) {
             const by = ahead;
-            [current, ahead, frame.inert] = [message, 0, false];
+            [current, ahead, isLoading] = [message, 0, false];
             frame.focus();
             writeNotes();
             if (by !== 0) {
@@ -118,12 +119,14 @@
                 event.preventDefault();
             }
             // A key that is held down would run far ahead of a slow page.
-            if (!(event.repeat && frame.inert)) {
+            if (!(event.repeat && isLoading)) {
                 actions[action]?.({ by });
             }
         }
 
         const actions = { step, turn, move, openNotes, fillScreen, leave };
+        // A click must not hand the keys to a page that is still loading.
+        addEventListener("blur", () => setTimeout(() => isLoading && dialog.focus()), { signal: listeners.signal });
         addEventListener("keydown", press, { capture: true, signal: listeners.signal });
         addEventListener("message", ({ source, data }) => {
             if (source === frame.contentWindow) {

@@ -69,11 +69,11 @@
             addDiffButtons(code);
             continue;
         }
-        // Parts of a file are pasted one after another. In a terminal, a line break would run the command.
-        const ending = caption && !code.matches(".terminal") ? "\n" : "";
+        // Parts of a file are pasted one after another.
+        const isFile = code.matches(".language-rust, .language-toml") || (caption && !code.matches(".terminal"));
         const [title, text] = code.matches(".language-console")
             ? ["Copy the commands", commandsOf(code)]
-            : ["Copy to clipboard", code.textContent.replace(/\n?$/, ending)];
+            : ["Copy to clipboard", isFile ? code.textContent.replace(/\n?$/, "\n") : code.textContent];
         if (text !== "") {
             (caption ?? code).prepend(copyButton(title, text));
         }

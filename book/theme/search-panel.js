@@ -31,9 +31,12 @@
     // mdBook's Esc leaves the focus at the top of the page.
     let [wasOpen, origin] = [false, document.body];
     for (const type of ["keydown", "click"]) {
-        addEventListener(type, () => {
+        addEventListener(type, ({ detail }) => {
             wasOpen = searchIcon.ariaExpanded === "true";
-            origin = wasOpen ? origin : document.activeElement;
+            if (!wasOpen) {
+                // A mouse leaves the focus on the icon, where Space would open the search again.
+                origin = detail > 0 ? document.body : document.activeElement;
+            }
         }, { capture: true });
     }
     document.addEventListener("keydown", ({ isTrusted }) => {
@@ -67,7 +70,7 @@
     for (const name of ["pushState", "replaceState"]) {
         history[name] = (state, ...rest) => {
             const { hash } = location;
-            // mdBook would also drop what live/address.js stores with the address.
+            // mdBook would also drop what our scripts store with the address.
             History.prototype[name].call(history, { ...history.state, ...state }, ...rest);
             restoreFragment(hash);
         };

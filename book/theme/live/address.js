@@ -27,7 +27,7 @@ function flush() {
     clearTimeout(timer);
     try {
         if (pending !== undefined) {
-            history.replaceState({ visit }, "", addressOf(pending));
+            history.replaceState({ ...history.state, visit }, "", addressOf(pending));
             pending = undefined;
         }
     } catch {
@@ -68,7 +68,7 @@ export function keep(fragment) {
 export function branch() {
     flush();
     visit = newVisit();
-    history.pushState({ visit }, "");
+    history.pushState({ ...history.state, visit }, "");
 }
 
 /** Calls `open` whenever the address may lead to another state. */

@@ -110,15 +110,21 @@
     const runners = window.WebAssembly ? [...document.querySelectorAll(".runner")] : [];
     const stories = new Map(runners.map((it) => [it.dataset.story, offer(it)]));
 
-    /** Opens a story, and keeps it in view while the page loads, unless the reader moves on. */
-    async function landOn(show) {
+    /** Returns a function that says whether the reader has done anything since this call. */
+    function watchReader() {
         let hasMoved = false;
         for (const type of ["wheel", "pointerdown", "keydown"]) {
             addEventListener(type, () => { hasMoved = true; }, { once: true, capture: true });
         }
+        return () => hasMoved;
+    }
+
+    /** Opens a story, and keeps it in view while the page loads, unless the reader moves on. */
+    async function landOn(show) {
+        const hasMoved = watchReader();
         const runner = await show();
         const land = () => {
-            if (runner && !hasMoved) {
+            if (runner && !hasMoved()) {
                 runner.reveal();
                 runner.runButton.focus({ preventScroll: true });
             }
@@ -151,7 +157,9 @@
     followLink();
 
     // Open folds and stories make the page longer, so the browser alone would restore the wrong position.
-    const OPENED = `opened:${location.pathname}`;
+    // The record belongs to an entry in the history, since the page may be there more than once.
+    const arrival = (!isFirstVisit && history.state?.arrival) || performance.timeOrigin;
+    const OPENED = `opened:${arrival}`;
     const main = document.querySelector("main");
     const folds = [...main.querySelectorAll("details")];
 
@@ -171,15 +179,24 @@
     }
 
     async function reopen() {
+        const hasMoved = watchReader();
         const last = JSON.parse(sessionStorage.getItem(OPENED));
-        if (last && !isFirstVisit) {
+        if (last) {
             folds.forEach((it, at) => { it.open = last.unfolded[at]; });
+            await new Promise((loaded) => addEventListener("load", loaded));
             await Promise.all([document.fonts.ready, ...last.ids.map((id) => stories.get(id)())]);
             // listings.js sets a whole program once it has unfolded.
             await new Promise(requestAnimationFrame);
-            scrollBy(0, main.children[last.at].getBoundingClientRect().top - last.top);
+            if (!hasMoved()) {
+                scrollBy(0, main.children[last.at].getBoundingClientRect().top - last.top);
+            }
         }
     }
+
+    const stamp = () => history.state?.arrival === arrival || history.replaceState({ ...history.state, arrival }, "");
+    main.addEventListener("toggle", stamp, { capture: true });
+    runners.forEach((it) => it.addEventListener("click", stamp));
+    addEventListener("hashchange", stamp);
     addEventListener("pagehide", noteOpened);
-    addEventListener("load", () => reopen().catch(() => {}));
+    reopen().catch(() => {});
 })();

@@ -198,6 +198,12 @@ async function keysInTheSearch(page, address) {
     await searchAndClose();
     assert.deepEqual(await page.evaluate(focused), before, 'the search does not give the focus back');
     assert.ok(!turns, 'ArrowRight turns the page in the results');
+
+    await page.evaluate(() => scrollTo(0, 0));
+    await page.locator('#mdbook-search-toggle').click();
+    await page.keyboard.press('Escape');
+    await page.keyboard.press('Space');
+    assert.ok(await page.locator('#mdbook-searchbar').isHidden(), 'Space opens the search again');
 }
 
 async function tabBackwards(page, address) {

@@ -48,6 +48,17 @@ async function reloadInAFold(page, site) {
     assert.ok(Math.abs(await top() - before) <= 2, 'a reload moves the page');
 }
 
+async function returnToAnEarlierVisit(page, site) {
+    await visit(page, site + CHAPTER);
+    await page.evaluate(() => scrollTo(0, 1500));
+    await page.evaluate(settled);
+    await visit(page, `${site}${CHAPTER}?highlight=zebra`);
+    await page.locator('main > details > summary').last().click();
+    await page.goBack();
+    await page.evaluate(settled);
+    assert.equal(await page.evaluate(() => Math.round(scrollY)), 1500, '"Back" leads to a fold of a later visit');
+}
+
 async function pickASection(page, site) {
     await visit(page, site + CHAPTER);
     const isNarrow = page.viewportSize().width < 620;
@@ -102,6 +113,8 @@ async function tellTheLoopsPartsApart(page, site) {
     await visit(page, `${site}reference/ready-loop.html`);
     const captions = await page.locator('figure.listing figcaption').allTextContents();
     assert.equal(new Set(captions).size, captions.length, 'two listings have the same caption');
+    const copies = await page.locator('.copy-lines').evaluateAll((all) => all.map((it) => it.dataset.clipboardText));
+    assert.ok(copies.slice(0, 8).every((it) => it.endsWith('\n')), 'a part of a file is copied without its final line break');
     const table = page.locator('table', { hasText: 'can skip' });
     assert.deepEqual(await table.locator('a').allTextContents(), (await table.innerText()).match(/D\d+/g), 'a duty is no link');
 }
@@ -109,6 +122,7 @@ async function tellTheLoopsPartsApart(page, site) {
 export function jobs(address, found) {
     return [
         [skipToTheEnd, LAPTOP],
+        [returnToAnEarlierVisit, LAPTOP],
         ...[LAPTOP, SHORTEST].flatMap((screen) => [[reloadInAFold, screen], [pickASection, screen]]),
         [readHitsInEachTheme, LAPTOP],
         [tapAField, SHORTEST],
