@@ -86,7 +86,7 @@
             location.assign(current.place);
         }
 
-        // Until this script runs in a page, mdBook's would take its keys. So they come here instead.
+        // Until this script runs in a page, its keys would be lost. So they come here instead.
         function turn({ href, by }) {
             isLoading = true;
             dialog.focus();
@@ -209,8 +209,6 @@
         const act = (action, by) => (action === "move" ? move(by) : send(action));
         const buttonFor = (label, key) => button(label, () => act(...KEYS[key]));
         document.documentElement.addEventListener("keydown", (event) => {
-            // mdBook listens on the document, and would turn the page.
-            event.stopPropagation();
             const [action, by] = actionOf(event);
             const isTaken = event.defaultPrevented || (event.key.startsWith("Arrow") && event.target.matches("[type=range], select"));
             if (action && !isTaken) {

@@ -158,8 +158,7 @@
 
     // Open folds and stories make the page longer, so the browser alone would restore the wrong position.
     // The record belongs to an entry in the history, since the page may be there more than once.
-    const arrival = (!isFirstVisit && history.state?.arrival) || performance.timeOrigin;
-    const OPENED = `opened:${arrival}`;
+    let arrival = (!isFirstVisit && history.state?.arrival) || performance.timeOrigin;
     const main = document.querySelector("main");
     const folds = [...main.querySelectorAll("details")];
 
@@ -169,9 +168,9 @@
         const boxes = [...main.children].map((it) => it.getBoundingClientRect());
         const at = boxes.findIndex((it) => it.bottom > 0);
         try {
-            sessionStorage.removeItem(OPENED);
+            sessionStorage.removeItem(`opened:${arrival}`);
             if (ids.length > 0 || unfolded.includes(true)) {
-                sessionStorage.setItem(OPENED, JSON.stringify({ ids, unfolded, at, top: boxes[at]?.top }));
+                sessionStorage.setItem(`opened:${arrival}`, JSON.stringify({ ids, unfolded, at, top: boxes[at]?.top }));
             }
         } catch {
             // Storage is blocked or full.
@@ -180,7 +179,7 @@
 
     async function reopen() {
         const hasMoved = watchReader();
-        const last = JSON.parse(sessionStorage.getItem(OPENED));
+        const last = JSON.parse(sessionStorage.getItem(`opened:${arrival}`));
         if (last) {
             folds.forEach((it, at) => { it.open = last.unfolded[at]; });
             await new Promise((loaded) => addEventListener("load", loaded));
@@ -196,7 +195,10 @@
     const stamp = () => history.state?.arrival === arrival || history.replaceState({ ...history.state, arrival }, "");
     main.addEventListener("toggle", stamp, { capture: true });
     runners.forEach((it) => it.addEventListener("click", stamp));
-    addEventListener("hashchange", stamp);
+    addEventListener("hashchange", () => {
+        arrival = history.state?.arrival ?? performance.timeOrigin + performance.now();
+        stamp();
+    });
     addEventListener("pagehide", noteOpened);
     reopen().catch(() => {});
 })();
