@@ -54,7 +54,10 @@ async function returnToAnEarlierVisit(page, site) {
     await page.evaluate(settled);
     await visit(page, `${site}${CHAPTER}?highlight=zebra`);
     await page.locator('main > details > summary').last().click();
+    // The fold changes the history's entry, which Playwright would take for the way back.
+    await page.evaluate(settled);
     await page.goBack();
+    await page.waitForURL(site + CHAPTER);
     await page.evaluate(settled);
     assert.equal(await page.evaluate(() => Math.round(scrollY)), 1500, '"Back" leads to a fold of a later visit');
 }
