@@ -82,21 +82,25 @@
     }
 
     const unread = () => document.querySelector("main").getBoundingClientRect().bottom - innerHeight;
-    /** When a key sent the reader to the end, unless they have left it since. */
-    let skippedAt = null;
+    const isFarFromEnd = () => unread() > JUMP * innerHeight;
+    /** Says that a key sent the reader to the end, and that they have not gone back to read. */
+    const SKIPPED = `skipped:${location.pathname}`;
+    /** When the browser began to scroll there, or to restore that position. */
+    let skippedAt = Infinity;
 
     function noteEnd() {
-        if (unread() > 0) {
-            skippedAt = performance.now() - skippedAt < SKIP_TIME ? skippedAt : null;
-        } else if (skippedAt === null) {
+        if (isFarFromEnd() && performance.now() - skippedAt > SKIP_TIME) {
+            sessionStorage.removeItem(SKIPPED);
+        } else if (unread() <= 0 && !(SKIPPED in sessionStorage)) {
             localStorage.setItem(keyOf(here), "yes");
             here.classList.add("read");
         }
     }
 
     function goToEnd() {
-        if (unread() > JUMP * innerHeight) {
+        if (isFarFromEnd()) {
             skippedAt = performance.now();
+            sessionStorage.setItem(SKIPPED, "yes");
         }
         // The first frames of the jump would pass for reading.
         endStretch();
@@ -112,7 +116,10 @@
     on("pageshow", show);
     // The print page has no entry, and a frame is a lecture.
     if (here && parent === window) {
-        on("pageshow", noteEnd);
+        on("pageshow", () => {
+            skippedAt = performance.now();
+            noteEnd();
+        });
         on("scroll", noteEnd);
         on("keydown", ({ key, metaKey }) => key === (metaKey ? "ArrowDown" : "End") && goToEnd());
         if (!resume && !LOOKED_UP.test(here.href.slice(new URL(".", pages[0]).href.length))) {

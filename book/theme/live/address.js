@@ -3,7 +3,7 @@
 // A link to a section replaces the fragment, and adds an entry to the browser's history. Such entries
 // all have one `visit`, so "Back" between them only scrolls. A link to another state begins a new one.
 
-/** Safari refuses more than 100 changes in 10 seconds. After a burst, they are this many milliseconds apart. */
+/** Safari refuses more than 100 changes in 10 seconds, so after a burst, each waits this many milliseconds. */
 const GAP = 200;
 const BURST = 40;
 

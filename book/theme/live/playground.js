@@ -82,7 +82,9 @@ class Playground {
     }
 
     #replace() {
-        this.#replaced = [...this.#replaced, this.player.state.link].slice(-MOST_REPLACED);
+        const { link, undo } = this.player.state;
+        // "Undo" stops at a run that the reader has acted in, since nothing would lead back to it.
+        this.#replaced = [...(undo ? [] : this.#replaced), link].slice(-MOST_REPLACED);
         this.#begin();
     }
 

@@ -108,23 +108,16 @@
     }
 
     const runners = window.WebAssembly ? [...document.querySelectorAll(".runner")] : [];
-    const stories = new Map(runners.map((it) => [it.dataset.story, offer(it)]));
-
-    /** Returns a function that says whether the reader has done anything since this call. */
-    function watchReader() {
-        let hasMoved = false;
-        for (const type of ["wheel", "pointerdown", "keydown"]) {
-            addEventListener(type, () => { hasMoved = true; }, { once: true, capture: true });
-        }
-        return () => hasMoved;
-    }
+    // reopen.js calls `show` too.
+    runners.forEach((it) => { it.show = offer(it); });
+    const stories = new Map(runners.map((it) => [it.dataset.story, it.show]));
 
     /** Opens a story, and keeps it in view while the page loads, unless the reader moves on. */
     async function landOn(show) {
-        const hasMoved = watchReader();
+        const before = window.readerMoves;
         const runner = await show();
         const land = () => {
-            if (runner && !hasMoved()) {
+            if (runner && window.readerMoves === before) {
                 runner.reveal();
                 runner.runButton.focus({ preventScroll: true });
             }
@@ -155,50 +148,4 @@
     }
     addEventListener("hashchange", followLink);
     followLink();
-
-    // Open folds and stories make the page longer, so the browser alone would restore the wrong position.
-    // The record belongs to an entry in the history, since the page may be there more than once.
-    let arrival = (!isFirstVisit && history.state?.arrival) || performance.timeOrigin;
-    const main = document.querySelector("main");
-    const folds = [...main.querySelectorAll("details")];
-
-    function noteOpened() {
-        const ids = runners.filter((it) => it.querySelector(":scope > [aria-expanded=true]")).map((it) => it.dataset.story);
-        const unfolded = folds.map((it) => it.open);
-        const boxes = [...main.children].map((it) => it.getBoundingClientRect());
-        const at = boxes.findIndex((it) => it.bottom > 0);
-        try {
-            sessionStorage.removeItem(`opened:${arrival}`);
-            if (ids.length > 0 || unfolded.includes(true)) {
-                sessionStorage.setItem(`opened:${arrival}`, JSON.stringify({ ids, unfolded, at, top: boxes[at]?.top }));
-            }
-        } catch {
-            // Storage is blocked or full.
-        }
-    }
-
-    async function reopen() {
-        const hasMoved = watchReader();
-        const last = JSON.parse(sessionStorage.getItem(`opened:${arrival}`));
-        if (last) {
-            folds.forEach((it, at) => { it.open = last.unfolded[at]; });
-            await new Promise((loaded) => addEventListener("load", loaded));
-            await Promise.all([document.fonts.ready, ...last.ids.map((id) => stories.get(id)())]);
-            // listings.js sets a whole program once it has unfolded.
-            await new Promise(requestAnimationFrame);
-            if (!hasMoved()) {
-                scrollBy(0, main.children[last.at].getBoundingClientRect().top - last.top);
-            }
-        }
-    }
-
-    const stamp = () => history.state?.arrival === arrival || history.replaceState({ ...history.state, arrival }, "");
-    main.addEventListener("toggle", stamp, { capture: true });
-    runners.forEach((it) => it.addEventListener("click", stamp));
-    addEventListener("hashchange", () => {
-        arrival = history.state?.arrival ?? performance.timeOrigin + performance.now();
-        stamp();
-    });
-    addEventListener("pagehide", noteOpened);
-    reopen().catch(() => {});
 })();

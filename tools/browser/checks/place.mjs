@@ -18,7 +18,7 @@ const LAPTOP = { viewport: { width: 1280, height: 720 } };
 const resume = (page) => page.getByRole('link', { name: 'Continue where you left off' });
 const marked = (page) => page.locator('.toc a.read').allTextContents();
 
-async function visit(page, address) {
+export async function visit(page, address) {
     await page.goto(address);
     await page.evaluate(settled);
 }

@@ -2,15 +2,11 @@
 
 import assert from 'node:assert/strict';
 import { settled } from './in-page.mjs';
+import { visit } from './place.mjs';
 import { LAPTOP, SHORTEST } from '../live/screens.mjs';
 import { close, nameOf, open } from '../views.mjs';
 
 const CHAPTER = '05-three-nodes.html';
-
-async function visit(page, address) {
-    await page.goto(address);
-    await page.evaluate(settled);
-}
 
 async function skipToTheEnd(page, site) {
     const isTicked = () => page.locator('.toc [aria-current=page]').evaluate((it) => it.matches('.read'));
@@ -22,14 +18,61 @@ async function skipToTheEnd(page, site) {
     await visit(page, site + CHAPTER);
     await pressEnd();
     assert.ok(!await isTicked(), 'End ticks an unread page');
+    await page.reload();
+    await page.evaluate(settled);
+    assert.ok(!await isTicked(), 'a reload after End ticks an unread page');
     await page.evaluate(() => {
         const later = performance.now() + 60_000;
         performance.now = () => later;
-        scrollBy(0, -innerHeight);
     });
-    await page.evaluate(settled);
+    const scrollDown = async (screens) => {
+        await page.evaluate((by) => scrollBy(0, by * innerHeight), screens);
+        await page.evaluate(settled);
+    };
+    await scrollDown(-1);
     await pressEnd();
-    assert.ok(await isTicked(), 'End does not tick a page from its last screen');
+    assert.ok(!await isTicked(), 'a second End ticks an unread page');
+    await scrollDown(-4);
+    await scrollDown(3);
+    await pressEnd();
+    assert.ok(await isTicked(), 'End does not tick a page that was read up to its last screen');
+}
+
+async function scrollDuringAReload(page, site) {
+    await visit(page, site + CHAPTER);
+    await page.locator('main > details > summary').first().click();
+    await page.evaluate(settled);
+    const before = await page.evaluate(() => scrollY);
+    const { promise: hasScrolled, resolve } = Promise.withResolvers();
+    await page.route('**/live/start*.js', async (route) => {
+        await hasScrolled;
+        await route.continue();
+    });
+    await page.reload({ waitUntil: 'commit' });
+    await page.waitForFunction((y) => Math.abs(scrollY - y) < innerHeight && document.querySelector('.nav-wrapper'), before);
+    await page.mouse.wheel(0, 2000);
+    await page.waitForFunction((y) => scrollY > y + 1000, before);
+    resolve();
+    await page.waitForLoadState();
+    await page.evaluate(settled);
+    assert.ok(await page.evaluate(() => scrollY) > before + 1000, 'the page pulls the reader back');
+}
+
+async function returnPastAHeading(page, site) {
+    await visit(page, site + CHAPTER);
+    const fold = page.locator('main > details').first();
+    await fold.locator('summary').first().click();
+    await page.evaluate(settled);
+    const before = (await fold.boundingBox()).y;
+    await page.locator('.toc ul a').last().click();
+    await page.evaluate(settled);
+    await visit(page, `${site}glossary.html`);
+    await page.evaluate(() => history.go(-2));
+    await page.waitForURL(site + CHAPTER);
+    await page.evaluate(settled);
+    assert.ok(await fold.evaluate((it) => it.open), '"Back" shuts the fold');
+    const after = (await fold.boundingBox()).y;
+    assert.ok(Math.abs(after - before) <= 2, `"Back" moves the fold from ${before} to ${after}`);
 }
 
 async function reloadInAFold(page, site) {
@@ -125,6 +168,8 @@ async function tellTheLoopsPartsApart(page, site) {
 export function jobs(address, found) {
     return [
         [skipToTheEnd, LAPTOP],
+        [scrollDuringAReload, LAPTOP],
+        [returnPastAHeading, LAPTOP],
         [returnToAnEarlierVisit, LAPTOP],
         ...[LAPTOP, SHORTEST].flatMap((screen) => [[reloadInAFold, screen], [pickASection, screen]]),
         [readHitsInEachTheme, LAPTOP],

@@ -108,10 +108,10 @@ async function hurriedLecture(page, address, names) {
         gate = null;
         await page.frames().at(-1).waitForFunction(() => document.getElementById('sidebar-button'));
         // A click hands the keys to the new page for a moment.
-        const isStopped = await page.frames().at(-1).evaluate(() => (
+        const isIgnored = await page.frames().at(-1).evaluate(() => (
             document.body.dispatchEvent(new KeyboardEvent('keydown', { key: 'ArrowRight', bubbles: true, cancelable: true }))
         ));
-        assert.ok(isStopped, 'mdBook takes a key in a page that is loading');
+        assert.ok(isIgnored, 'mdBook takes a key in a page that is loading');
         for (const key of keys) {
             await page.keyboard.press(key);
         }

@@ -62,6 +62,7 @@ async function goBackBetweenLinks(visit) {
 async function undoANewCluster(visit) {
     const cluster = await Cluster.open(visit);
     const state = () => cluster.find(':is(.node, .logs, .clock)').allTextContents();
+    await cluster.press('New cluster');
     await cluster.make('crash 1', 'Step');
     const before = await state();
     await cluster.place.getByLabel('Nodes').selectOption('5');
@@ -69,6 +70,8 @@ async function undoANewCluster(visit) {
     await cluster.make('Undo', 'Undo');
     assert.deepEqual(await state(), before, '"Undo" does not bring the run back');
     assert.equal(await cluster.place.getByLabel('Nodes').inputValue(), '3', '"Nodes" contradicts the picture');
+    const undo = cluster.place.getByRole('button', { name: 'Undo' });
+    assert.ok(await undo.isDisabled(), 'a further "Undo" would lose the run');
 }
 
 export const checks = () => [
