@@ -39,6 +39,7 @@
 //! | `lesson` | runs a chapter's tests on the reader's own crate |
 //! | `bank` | judges the project "Your own bank", and gives its hints |
 //! | `grade` | grades the answers of a class |
+//! | `unpack` | unpacks a ZIP or tar archive within limits |
 //! | `feedback` | writes the page that a student gets back |
 //! | `offline` | makes a copy of the repository for a class without a network |
 //! | `verify` | tests the tasks themselves, as CI does |
@@ -78,6 +79,7 @@ mod progress;
 mod sample;
 mod stubs;
 mod timed;
+mod unpack;
 mod verify;
 
 pub use catalogue::{misconceptions, timetable};

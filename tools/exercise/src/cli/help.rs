@@ -21,8 +21,8 @@ usage: cargo exercise [list]            lists all tasks with your progress
 
 for teachers:
        cargo exercise grade DIR [TASK...]
-                                        grades the submissions in DIR: a folder for each
-                                        student, a download from Moodle, Canvas or Blackboard,
+                                        grades DIR: the ZIP archive from Moodle, Canvas or
+                                        Blackboard, a folder with a folder for each student,
                                         or one submission; writes scores.csv, scores.json,
                                         junit.xml, a page for each student in feedback/ and, for
                                         one student, Gradescope's results.json
@@ -52,12 +52,14 @@ options:
                    grade: the class as Canvas, Moodle or Blackboard exports it; the marks are
                    written to upload.csv, or to upload.xls for Blackboard's FILE.xls
   --column NAME    grade: the assignment in that file, if it has several
+  --replace        grade: overwrites all marks in that file that differ, even those entered by hand
+  --add DIR        grade: work that came by mail, in a folder for each student
   --groups FILE    grade: a CSV file with the members of a group in each row; they share a mark
   --weights LIST   grade: how much each task counts, as in raft.1=2,raft.2=3 [1 for each claim]
   --show-seeds     grade: the feedback pages name the seeds that were derived from --secret
   --single         grade: DIR is one submission, even if it looks like a class
-  --out DIR        grade: where to write the scores [the class's folder; for one submission,
-                   the current folder]
+  --out DIR        grade: where to write the scores [the class's folder; NAME-marks for NAME.zip;
+                   for one submission, the current folder]
   --root DIR       the repository [the one that contains the current folder]
   --help           shows this help
 
@@ -79,7 +81,8 @@ options of verify:
                    differ from COMMIT; if there are many, it takes some and lists the rest
 
 Exit code: 0 if everything that was checked is right, 1 if not, 2 if the command line is wrong.
-For grade, 1 means that some work could not be graded, or belongs to no student.";
+For grade, 1 means that some work could not be graded or belongs to no student, or that the
+class list already has a different mark.";
 
 pub(super) const STANDALONE_HELP: &str = "\
 The grader of the course \"Write Raft yourself\", for engines in any language.
@@ -94,10 +97,10 @@ usage: raft-grader new LANGUAGE DIR            writes a starter for python or go
        raft-grader cluster --run COMMAND       runs your engine as three real processes;
                                                see raft-grader cluster --help
 for teachers:
-       raft-grader grade DIR [STAGE...]        grades a class, or one submission; writes
-                                               scores.csv, scores.json, junit.xml, a page for
-                                               each student in feedback/ and, for one student,
-                                               Gradescope's results.json
+       raft-grader grade DIR [STAGE...]        grades a platform's ZIP archive, a class's folder
+                                               or one submission; writes scores.csv, scores.json,
+                                               junit.xml, a page for each student in feedback/
+                                               and, for one student, Gradescope's results.json
 
 STAGE is raft.1 to raft.6, or raft for all in turn. COMMAND is a shell command that starts the
 engine, such as \"python3 raft.py\" or \"go run .\".
@@ -121,14 +124,17 @@ options of grade:
                    the class as Canvas, Moodle or Blackboard exports it; the marks are written to
                    upload.csv, or to upload.xls for Blackboard's FILE.xls
   --column NAME    the assignment in that file, if it has several
+  --replace        overwrites all marks in that file that differ, even those entered by hand
+  --add DIR        work that came by mail, in a folder for each student
   --groups FILE    a CSV file with the members of a group in each row; they share a mark
   --weights LIST   how much each task counts, as in raft.1=2,raft.2=3 [1 for each claim]
   --show-seeds     the feedback pages name the seeds that were derived from --secret
   --single         DIR is one submission, even if it looks like a class
-  --out DIR        where to write the scores [the class's folder; for one submission, the
-                   current folder]
+  --out DIR        where to write the scores [the class's folder; NAME-marks for NAME.zip; for
+                   one submission, the current folder]
 
 --help shows this help, and --version the version.
 
 Exit code: 0 if everything that was checked is right, 1 if not, 2 if the command line is wrong.
-For grade, 1 means that some work could not be graded, or belongs to no student.";
+For grade, 1 means that some work could not be graded or belongs to no student, or that the
+class list already has a different mark.";

@@ -45,6 +45,11 @@ fn read(tool: Tool, mut parser: lexopt::Parser) -> Result<(Command, Options), le
                 options.limit = Some(Duration::from_secs(seconds));
             }
             Arg::Long("class-list") => options.grade.class_list = Some(parser.value()?.into()),
+            Arg::Long("replace") => options.grade.replaces_marks = true,
+            Arg::Long("add") if options.grade.added.is_some() => {
+                return Err("give --add once, with one folder for all added work".into());
+            }
+            Arg::Long("add") => options.grade.added = Some(parser.value()?.into()),
             Arg::Long("column") => options.grade.column = Some(parser.value()?.string()?),
             Arg::Long("groups") => options.grade.groups = Some(parser.value()?.into()),
             Arg::Long("weights") => options.grade.weights.add(&parser.value()?.string()?)?,
@@ -101,13 +106,16 @@ fn check_options(command: &Command, options: &Options) -> Result<(), lexopt::Err
         options.limit.is_some() && !is_test || options.grade != GradeOptions::default();
     if is_for_grading && !matches!(command, Command::Grade(..) | Command::GradeCrates(..)) {
         return Err(
-            "--class-list, --column, --groups, --out, --show-seeds, --single and --weights work \
-             only with grade, and --limit also with test"
+            "--add, --class-list, --column, --groups, --out, --replace, --show-seeds, --single and \
+             --weights work only with grade, and --limit also with test"
                 .into(),
         );
     }
     if options.grade.column.is_some() && options.grade.class_list.is_none() {
         return Err("--column needs --class-list".into());
+    }
+    if options.grade.replaces_marks && options.grade.class_list.is_none() {
+        return Err("--replace needs --class-list".into());
     }
     if options.grade.class_list.is_some()
         && matches!(command, Command::Grade(_, it) if it.is_empty())
@@ -191,7 +199,9 @@ fn command(tool: Tool, mut words: Vec<String>) -> Result<Command, lexopt::Error>
             [folder] => Ok(Command::Offline(folder.into())),
             _ => Err("offline takes one folder, which it creates".into()),
         },
-        "grade" if words.is_empty() => Err("grade needs the folder with the submissions".into()),
+        "grade" if words.is_empty() => {
+            Err("grade needs the download or the folder with the submissions".into())
+        }
         "grade" if words[1..].iter().any(|it| it.ends_with(PROGRAM)) => match &words[..] {
             [folder, task] => {
                 let chapter = lesson::chapter(task.trim_end_matches(PROGRAM))?;

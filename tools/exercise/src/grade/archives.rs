@@ -1,61 +1,194 @@
-//! Notices code that was unpacked from an archive which has since been replaced.
-//!
-//! Unpacking again leaves old files behind, and times do not survive a download. So the code is
-//! compared with the checksums in the archive's directory.
+//! Unpacks a platform's download and the students' archives, into temporary folders.
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::ffi::OsString;
+use std::collections::BTreeMap;
 use std::fs::{self, File};
+use std::io;
 use std::path::{Path, PathBuf};
 
-use walkdir::DirEntry;
+use tempfile::TempDir;
+use walkdir::{DirEntry, WalkDir};
 
-use super::handed_in::Entry;
-use super::{crate_search, engines, names};
-use crate::text;
+use super::handed_in::{Entry, Student};
+use super::search::MAX_ENTRIES;
+use super::{GradeOptions, crate_search, names, project};
+use crate::failure::Failure;
+use crate::unpack::{self, Budget, Error};
 
-/// Returns a note if a folder in `entry` has code that the ZIP archive beside it lacks.
-pub(super) fn outdated(entry: &Entry) -> Option<String> {
-    let own = [".zip", ".ZIP"]
-        .map(|it| PathBuf::from(OsString::from_iter([entry.path.as_os_str(), it.as_ref()])));
-    let files = || crate_search::walk(entry).filter(|it| it.file_type().is_file());
-    let mut archives = BTreeMap::new();
-    for path in files()
-        .map(DirEntry::into_path)
-        .chain(own.into_iter().filter(|it| it.is_file()))
-    {
-        if let Some(folder) = names::archive(&path.file_name()?.to_string_lossy()) {
-            archives.insert(
-                path.with_file_name(folder),
-                (path.clone(), checksums(&path).unwrap_or_default()),
-            );
-        }
-    }
-    let mut unpacked = (!archives.is_empty()).then(files)?;
-    unpacked.find_map(|file| {
-        let name = file.file_name().to_string_lossy();
-        let mut around = file.path().ancestors().skip(1).filter_map(|it| archives.get(it));
-        let nearest = &around.clone().next()?.0;
-        // 7-Zip unpacks a `.tar.gz` in two steps, and leaves the `.tar` beside it.
-        let is_archive = names::archive(&name).is_some() && !name.ends_with(".tar");
-        let is_checked = (engines::is_source(&*name) || names::code(&name).is_some() || is_archive)
-            && nearest.extension()?.eq_ignore_ascii_case("zip")
-            && file.metadata().ok()?.len() <= text::MAX_BYTES;
-        let sum = crc32fast::hash(&is_checked.then(|| fs::read(file.path()))?.ok()?);
-        // A student may have packed a folder together with an older archive of it.
-        around.all(|it| !it.1.contains(&sum)).then(|| {
-            format!(
-                "{name} may be outdated, because it is not in {}. Move that archive's folder out \
-                 of the class, and unpack again. To grade the folder as it is, move the archive out",
-                nearest.display()
-            )
-        })
-    })
+/// The limits for all archives of a student, and for a download.
+const MAX_BYTES: u64 = 256 << 20;
+const MAX_DEPTH: usize = 3;
+const MAX_DOWNLOAD: (u64, usize) = (32 << 30, 500_000);
+
+/// A platform's ZIP archive, unpacked.
+#[derive(Debug)]
+pub(super) struct Download {
+    pub(super) folder: TempDir,
+    /// Why an upload is incomplete, by its name.
+    pub(super) faults: BTreeMap<String, String>,
 }
 
-fn checksums(archive: &Path) -> zip::result::ZipResult<BTreeSet<u32>> {
-    let mut archive = zip::ZipArchive::new(File::open(archive)?)?;
-    (0..archive.len())
-        .map(|it| Ok(archive.by_index_raw(it)?.crc32()))
-        .collect()
+/// Unpacks the submissions if they are a download, and not one student's archive.
+pub(super) fn download(options: &GradeOptions) -> Result<Option<Download>, Failure> {
+    let path = &options.submissions;
+    let is_upload = |name: &String| name.split('/').next().and_then(names::sender).is_some();
+    let has_uploads = || unpack::names(path).is_some_and(|it| it.iter().any(is_upload));
+    let is_zip = !options.is_single && unpack::is_zip(path) && path.is_file();
+    if !is_zip || options.class_list.is_none() && !has_uploads() {
+        return Ok(None);
+    }
+    let failed = |why| {
+        let name = path.display();
+        Failure::Failed(format!("{name} was not unpacked, because {why}"))
+    };
+    let (folder, mut faults) = (temporary()?, BTreeMap::new());
+    let left_out = match Budget::new(MAX_DOWNLOAD.0, MAX_DOWNLOAD.1).unpack(path, folder.path()) {
+        Ok(left_out) => left_out,
+        Err(Error::Refused(why)) => return Err(failed(why)),
+        Err(Error::Fatal(failure)) => return Err(failure),
+    };
+    for fault in left_out {
+        // The student needs a file in order to be found, even if the name was too long for one.
+        let top = fault.name.split(['/', '\\']).next().unwrap_or_default();
+        let top = &top[..top.floor_char_boundary(255)];
+        let place = folder.path().join(top);
+        if names::sender(top).is_none() || !place.exists() && File::create(place).is_err() {
+            return Err(failed(fault.why));
+        }
+        faults.insert(top.to_owned(), fault.why);
+    }
+    Ok(Some(Download { folder, faults }))
+}
+
+fn temporary() -> Result<TempDir, Failure> {
+    let mut builder = tempfile::Builder::new();
+    // Other users of this machine must not read the class's work.
+    #[cfg(unix)]
+    builder.permissions(std::os::unix::fs::PermissionsExt::from_mode(0o700));
+    let folder = builder.prefix("raft-grader-").tempdir();
+    folder.map_err(|error| Failure::file("make a folder in", &std::env::temp_dir(), &error))
+}
+
+fn find(entry: &Entry) -> impl Iterator<Item = PathBuf> + use<> {
+    let files = crate_search::walk(entry).filter(|it| it.file_type().is_file());
+    let paths = files.map(DirEntry::into_path);
+    paths.filter(|it| unpack::is_supported(it))
+}
+
+/// The folder with an archive's name.
+fn beside(archive: &Path) -> PathBuf {
+    let name = archive.file_name().unwrap_or_default().to_string_lossy();
+    archive.with_file_name(names::archive(&name).unwrap_or_default())
+}
+
+/// If the student has archives, replaces their files with a copy in which those are unpacked.
+///
+/// Platforms make no folder beside an archive, so in a teacher's folder, such a folder may have an
+/// earlier upload. It is left out, and the result says whether there was one.
+pub(super) fn open(student: &mut Student<'_>, is_download: bool) -> Result<bool, Failure> {
+    let archives: Vec<_> = student.entries.iter().flat_map(find).collect();
+    if archives.is_empty() {
+        return Ok(false);
+    }
+    let mut stale: Vec<_> = archives.iter().map(|it| beside(it)).collect();
+    stale.retain(|it| !is_download && student.platform.is_some() && it.is_dir());
+    student.entries.retain(|it| !stale.contains(&it.path));
+    let place = temporary()?;
+    for entry in &mut student.entries {
+        let to = (place.path()).join(entry.path.file_name().unwrap_or_default());
+        if let Err(error) = copy(&entry.path, &to, &stale) {
+            student.crowd = Some(format!("cannot copy {}: {error}", entry.path.display()));
+        }
+        entry.path = to;
+    }
+    let mut budget = Budget::new(MAX_BYTES, MAX_ENTRIES);
+    let mut todo: Vec<_> = (student.entries.iter().flat_map(find).map(|it| (it, 1))).collect();
+    while let Some((archive, depth)) = todo.pop() {
+        let name = archive.strip_prefix(&place).unwrap_or(&archive).display();
+        match unpack_one(&archive, depth, &mut budget) {
+            Ok((folder, link)) => {
+                let folder = Entry::at(true, folder);
+                todo.extend(find(&folder).map(|it| (it, depth + 1)));
+                add(student, &archive, folder.path);
+                // Python's virtual environments have links, and the engine runs without them.
+                let note = link.map(|it| format!("in {name}, {it}, so it was left out"));
+                student.obstacles.extend(note.clone());
+                student.misfit = student.misfit.take().or(note);
+            }
+            Err(Error::Refused(why)) => {
+                let note = format!("{name} was not unpacked, because {why}. Ask for it again");
+                student.notes.push(note.clone());
+                student.obstacles.insert(0, note.clone());
+                student.unread = Some(note);
+            }
+            Err(Error::Fatal(failure)) => return Err(failure),
+        }
+    }
+    student.unpacked = Some(place);
+    Ok(!stale.is_empty())
+}
+
+/// Returns the new folder, and the note on the first link.
+fn unpack_one(
+    archive: &Path,
+    depth: usize,
+    budget: &mut Budget,
+) -> Result<(PathBuf, Option<String>), Error> {
+    if depth > MAX_DEPTH {
+        return Err(Error::Refused(format!("it is inside {MAX_DEPTH} others")));
+    }
+    let scratch = temporary().map_err(Error::Fatal)?;
+    let mut faults = budget.unpack(archive, scratch.path())?.into_iter();
+    let link = faults.as_slice().first().map(|it| it.why.clone());
+    if let Some(fault) = faults.find(|it| !it.is_link) {
+        return Err(Error::Refused(fault.why));
+    }
+    if fs::read_dir(&scratch).is_ok_and(|mut it| it.next().is_none()) {
+        return Err(Error::Refused(link.unwrap_or("it has no files".into())));
+    }
+    let mut folder = beside(archive);
+    let failed = |error| Error::Fatal(Failure::file("unpack", archive, &error));
+    // If the name is taken, both are versions.
+    if folder.symlink_metadata().is_ok() {
+        fs::remove_file(archive).map_err(failed)?;
+        archive.clone_into(&mut folder);
+    }
+    fs::rename(&scratch, &folder).map_err(failed)?;
+    Ok((folder, link))
+}
+
+/// If `archive` is one of the student's entries, makes its `folder` one too.
+fn add(student: &mut Student<'_>, archive: &Path, folder: PathBuf) {
+    let Some(at) = student.entries.iter().position(|it| it.path == archive) else {
+        return;
+    };
+    let attempt = student.entries[at].attempt.clone();
+    // A script beside the archive may need it.
+    if folder == archive || student.entries.len() == 1 {
+        student.entries.remove(at);
+    }
+    let entry = Entry::at(true, folder);
+    student.entries.push(Entry { attempt, ..entry });
+}
+
+fn copy(from: &Path, to: &Path, stale: &[PathBuf]) -> io::Result<()> {
+    let is_copied = |it: &DirEntry| {
+        let is_cache = it.path().join("CACHEDIR.TAG").exists() || it.file_name() == ".git";
+        it.depth() == 0 || !is_cache && !stale.iter().any(|folder| folder == it.path())
+    };
+    for entry in WalkDir::new(from).into_iter().filter_entry(is_copied) {
+        let entry = entry?;
+        let below = entry.path().strip_prefix(from).unwrap_or(Path::new(""));
+        let to: PathBuf = to.iter().chain(below).collect();
+        if entry.path().is_dir() && (entry.depth() == 0 || !entry.path_is_symlink()) {
+            fs::create_dir(to)?;
+        } else if entry.depth() > 0 && entry.path_is_symlink() {
+            project::link(vec![(fs::read_link(entry.path())?, to)]);
+        // An archive may have gigabytes, but a hard link cannot cross file systems.
+        } else if entry.path().is_file()
+            && fs::hard_link(entry.path().canonicalize()?, &to).is_err()
+        {
+            io::copy(&mut File::open(entry.path())?, &mut File::create_new(to)?)?;
+        }
+    }
+    Ok(())
 }

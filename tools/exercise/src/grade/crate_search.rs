@@ -33,6 +33,7 @@ pub(super) fn students(
 ) -> Result<Submissions<'static>, Failure> {
     let is_single = options.is_single || options.submissions.join(MAIN).exists();
     let mut all = students::find(options, is_single)?;
+    let is_single = all.is_single;
     // A hidden folder without a crate belongs to an editor or the like.
     all.students
         .retain(|it| is_single || !names::is_hidden(&it.id) || !find(it, usual).is_empty());
@@ -48,7 +49,7 @@ pub(super) fn students(
     results::prepare(&mut all, options)?;
     if all.students.is_empty() {
         return Err(Failure::Failed(format!(
-            "{} must contain a crate, or a folder for each student. Unpack archives first",
+            "{} must contain a crate, or a folder for each student",
             options.submissions.display()
         )));
     }
@@ -135,8 +136,8 @@ pub(super) fn remove_spare_copies(crates: &mut Vec<Found>, ours: &Crate) -> Vec<
 fn obstacle(sent: &[Entry], usual: &str) -> Option<String> {
     sent.iter().flat_map(walk).find_map(|file| {
         let name = file.file_name().to_string_lossy();
-        if names::archive(&name).is_some() && !names::is_unpacked(file.path()) {
-            return Some(format!("{name} is an archive. Unpack it and grade again"));
+        if file.file_type().is_file() && names::is_packed(file.path()) {
+            return Some(format!("{name} {}", names::PACKED));
         }
         // A student without a bank may still hand in other crates, and the exercises.
         let mut above = file.path().ancestors().take(file.depth() + 1);
@@ -152,7 +153,7 @@ fn obstacle(sent: &[Entry], usual: &str) -> Option<String> {
 }
 
 /// A student's own files and folders in an upload.
-pub(super) fn walk(top: &Entry) -> impl Iterator<Item = DirEntry> {
+pub(super) fn walk(top: &Entry) -> impl Iterator<Item = DirEntry> + use<> {
     let is_searched = |entry: &DirEntry| {
         let name = entry.file_name().to_string_lossy();
         // A copy of the whole repository also contains the book's programs.

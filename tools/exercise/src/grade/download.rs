@@ -1,11 +1,36 @@
 //! Compares a download with its class list.
 
 use std::collections::BTreeSet;
+use std::path::Path;
 
 use super::class_list::ClassList;
 use super::groups::{self, Group};
 use super::handed_in::Student;
 use super::names::{self, Platform};
+
+/// Moodle names a download `COURSE-ASSIGNMENT-ID.zip`, and a worksheet the same with a word in
+/// front. Fails if both files have such a name, but not the same id.
+pub(super) fn check_names(list: &ClassList, path: &Path, download: &Path) -> Result<(), String> {
+    let stem = |it: &Path| it.file_stem().unwrap_or_default().display().to_string();
+    // A browser appends ` (1)` or `-1` to the name of a second download.
+    let id = |name: &str| {
+        let name =
+            (name.strip_suffix(')').and_then(|it| it.rsplit_once('('))).map_or(name, |it| it.0);
+        let numbers = name.trim_end().rsplit('-').take(2);
+        numbers.map_while(|it| it.parse::<u64>().ok()).max()
+    };
+    let (own, other) = (stem(path), stem(download));
+    let is_of_course = |(course, _)| own.contains(&format!("-{course}-"));
+    let is_named = list.is_moodle() && other.split_once('-').is_some_and(is_of_course);
+    if is_named && id(&own).zip(id(&other)).is_some_and(|it| it.0 != it.1) {
+        return Err(format!(
+            "is named after another assignment than {}. Download both again from the same \
+             assignment, and keep their names",
+            download.display()
+        ));
+    }
+    Ok(())
+}
 
 /// Matches the submissions to rows, and adds the students who have none. For a Moodle group
 /// assignment, returns the worksheet's groups.
@@ -43,6 +68,8 @@ pub(super) fn match_rows(
     let handed_in = students.iter().filter(|it| it.has_handed_in());
     let rows: BTreeSet<_> = handed_in.filter_map(|it| it.row).collect();
     students.retain(|it| !it.is_draft || it.row.is_none_or(|row| !rows.contains(&row)));
+    // Moodle gives each student without a group a copy of the same files, whoever wrote them.
+    students.retain(|it| it.platform.is_none() || !names::is_copy(&it.name, groups::DEFAULT));
     let rows: BTreeSet<_> = students.iter().filter_map(|it| it.row).collect();
     for (row, _, id) in list.students().filter(|it| !rows.contains(&it.0)) {
         let name = list.name(row);
@@ -52,23 +79,16 @@ pub(super) fn match_rows(
 }
 
 /// Returns the offset of the user name in a Blackboard `key`, if the key begins with `assignment`.
-/// Punctuation and spaces may be written in hexadecimal, as in `Homework201`, or be missing, unless
-/// they separate two numbers.
+/// Punctuation and spaces may all be written in hexadecimal, as in `Homework201`.
 pub(super) fn end_of_assignment(key: &str, assignment: &str) -> Option<usize> {
     let escaped = assignment.chars().map(|it| match it {
         '.' | '-' | '_' | '0'..='9' | 'A'..='Z' | 'a'..='z' | '\u{80}'.. => it.to_string(),
         _ => format!("{:x}", u32::from(it)),
     });
-    // "Raft 1.1" is not "Raft 11".
-    let parts = |name: &str| {
-        let kept = names::in_file(name);
-        let numbers = names::words(&kept).into_iter().map(str::parse::<u64>);
-        (letters(name), numbers.flatten().collect::<Vec<_>>())
-    };
-    let (plain, escaped) = (parts(assignment), parts(&escaped.collect::<String>()));
-    let mut starts = key.rmatch_indices('_').map(|(at, _)| &key[..=at]);
-    let start = starts.find(|it| parts(it) == plain || parts(it) == escaped && !it.contains(' '));
-    start.map(str::len)
+    let (plain, escaped) = (names::in_file(assignment), escaped.collect::<String>());
+    let mut starts = key.rmatch_indices('_').map(|(at, _)| &key[..at]);
+    let start = starts.find(|it| *it == escaped || names::in_file(it) == plain);
+    start.map(|it| it.len() + 1)
 }
 
 /// The letters and digits of a name, which survive every platform's renaming.

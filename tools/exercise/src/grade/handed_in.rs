@@ -2,10 +2,13 @@
 
 use std::collections::BTreeSet;
 use std::fs;
+use std::num::NonZeroU64;
 use std::path::{Path, PathBuf};
 
 use catalogue::FOLDER;
+use tempfile::TempDir;
 
+use super::archives::Download;
 use super::class_list::ClassList;
 use super::known::Known;
 use super::names::{Platform, Sender};
@@ -43,6 +46,8 @@ pub(crate) struct Student<'a> {
     pub(super) last_attempt: String,
     /// The files and folders, under the names that the student gave them.
     pub(super) entries: Vec<Entry>,
+    /// The folder with the copy that `entries` are in, if the student has archives.
+    pub(super) unpacked: Option<TempDir>,
     /// The versions of all answers, in the tasks' order. A starter is one only if there is no other.
     pub(super) versions: Vec<Version<'a>>,
     /// Files that were not graded, and decisions that the teacher should know about.
@@ -57,7 +62,7 @@ pub(crate) struct Student<'a> {
     pub(super) code: Vec<PathBuf>,
     /// The note on code in a file that cannot be run, such as a notebook. It makes a zero doubtful.
     pub(super) misfit: Option<String>,
-    /// The note that this may be the work of several students, or work that was replaced.
+    /// The note that this may be the work of several students, or is incomplete.
     pub(super) crowd: Option<String>,
 }
 
@@ -76,6 +81,11 @@ impl<'a> Student<'a> {
 
     pub(super) fn works_with(&self, other: &Self) -> bool {
         self.group.is_some() && self.group == other.group
+    }
+
+    /// Whether this is the folder of Moodle's default group, which alone has no number.
+    pub(super) fn is_of_default_group(&self) -> bool {
+        self.platform == Some(Platform::Moodle) && self.platform_id.parse::<NonZeroU64>().is_err()
     }
 
     /// Whether this is a submission, and not only a name from a list.
@@ -128,6 +138,9 @@ pub(crate) struct Submissions<'a> {
     pub(super) list: Option<ClassList>,
     /// Whether the list is a Moodle group worksheet, in which "submitted" may mean a partner's files.
     pub(super) has_shared_status: bool,
+    /// The rows of the students in Moodle's default group.
+    pub(super) ungrouped: Vec<usize>,
+    pub(super) download: Option<Download>,
     /// Whether the path that was given is itself the submission.
     pub(crate) is_single: bool,
 }
@@ -169,13 +182,16 @@ pub(crate) fn read<'a>(
     let is_single = options.is_single
         || folder.is_file()
         || options.class_list.is_none()
+            && options.added.is_none()
             && is_one_student(folder, known, Search::new(known, folder, &support, &named))?;
     let mut all: Submissions<'a> = students::find(options, is_single)?;
+    let is_single = all.is_single;
+    let folder = (all.download.as_ref()).map_or(&**folder, |it| it.folder.path());
     for student in &mut all.students {
         let base = match &student.entries[..] {
             [entry] if entry.is_folder => entry.path.clone(),
             [entry] if is_single => entry.path.with_file_name(""),
-            _ => folder.clone(),
+            _ => (student.unpacked.as_ref().map_or(folder, TempDir::path)).to_owned(),
         };
         let mut search = Search::new(known, &base, &support, &named);
         for entry in &student.entries {
@@ -247,7 +263,9 @@ fn is_one_student(
     };
     let has_sources = entries.iter().any(is_of_repository);
     let is_download = entries.iter().any(|it| names::sender(&it.name).is_some());
-    if is_download || !has_sources && entries.iter().all(|it| it.is_folder) {
+    let archives = entries.iter().filter_map(|it| names::archive(&it.name));
+    let has_several = archives.count() > 1 || entries.iter().all(|it| it.is_folder);
+    if is_download || !has_sources && has_several {
         return Ok(false);
     }
     search.look_into(folder, Place::default());

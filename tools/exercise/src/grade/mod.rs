@@ -2,7 +2,7 @@
 //!
 //! | step | modules |
 //! |---|---|
-//! | sort the files by student | `handed_in`, `students`, `names`, `class_list`, `download`, `groups`, `archives` |
+//! | sort the files by student | `handed_in`, `students`, `names`, `class_list`, `download`, `groups`, `archives`, `reuse` |
 //! | find the answers | `search`, `crate_search`, `known`, `engines`, `versions`, `copies` |
 //! | choose the tasks that count | `selection` |
 //! | test the chapters' tasks and programs | `build`, `witness`, `misconceptions`, `crates` |
@@ -38,6 +38,7 @@ mod names;
 mod programs;
 mod project;
 mod results;
+mod reuse;
 pub(crate) mod scores;
 mod search;
 mod selection;
@@ -78,8 +79,10 @@ const COMPILING: Duration = Duration::from_secs(120);
 /// What to grade, and how.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct GradeOptions {
-    /// The folder with the submissions, or a single submission.
+    /// The download or the folder with the submissions, or a single submission.
     pub(crate) submissions: PathBuf,
+    /// The folder with the work that came by mail.
+    pub(crate) added: Option<PathBuf>,
     /// Whether `submissions` is a single submission, even if it looks like a class.
     pub(crate) is_single: bool,
     /// The folder for the scores, if not the usual one.
@@ -88,6 +91,8 @@ pub(crate) struct GradeOptions {
     pub(crate) class_list: Option<PathBuf>,
     /// The assignment in that list.
     pub(crate) column: Option<String>,
+    /// Whether the marks that are in that list may change.
+    pub(crate) replaces_marks: bool,
     /// The file that says who works together.
     pub(crate) groups: Option<PathBuf>,
     pub(crate) weights: Weights,
@@ -104,12 +109,13 @@ pub(crate) struct GradeOptions {
 }
 
 impl GradeOptions {
-    /// Whether this is the class list or the file of groups.
+    /// Whether this is the class list, the file of groups or the folder of `--add`.
     fn is_input(&self, path: &Path) -> bool {
         let mut inputs = self
             .class_list
             .iter()
             .chain(&self.groups)
+            .chain(&self.added)
             .flat_map(|it| it.canonicalize());
         path.canonicalize()
             .is_ok_and(|path| inputs.any(|it| it == path))
@@ -215,8 +221,7 @@ fn read<'a>(
 ) -> Result<Submissions<'a>, Failure> {
     let mut all = handed_in::read(root, known, options)?;
     results::prepare(&mut all, options)?;
-    // Print the notes before grading, so that the teacher can unpack a forgotten archive without
-    // waiting for the scores.
+    // Print the notes before grading, so that the teacher need not wait for the scores.
     for note in all.problems.iter().chain(&all.notes) {
         eprintln!("{}", table::shown(note));
     }

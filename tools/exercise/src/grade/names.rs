@@ -18,6 +18,7 @@ use std::path::Path;
 use unicode_normalization::UnicodeNormalization as _;
 
 use super::engines;
+use crate::unpack;
 
 /// What follows a participant's or a group's number in Moodle.
 pub(crate) const MOODLE: &str = "_assignsubmission_file";
@@ -72,12 +73,17 @@ pub(crate) fn archive(name: &str) -> Option<&str> {
     is_archive.then(|| stem.strip_suffix(".tar").unwrap_or(stem))
 }
 
-/// Whether there is a folder with the name of this archive beside it. If unpacking fails, it leaves
-/// an empty one.
-pub(crate) fn is_unpacked(path: &Path) -> bool {
+/// The note on an archive that [`is_packed`].
+pub(crate) const PACKED: &str = "is an archive of a kind that the grader cannot unpack. Ask for a ZIP \
+                                 archive, or unpack it into a folder with its name";
+
+/// Whether this is an archive that the grader cannot unpack, without a folder of its name beside
+/// it. If unpacking fails, it leaves an empty one.
+pub(crate) fn is_packed(path: &Path) -> bool {
     let name = path.file_name().unwrap_or_default().to_string_lossy();
-    let folder = archive(&name).and_then(|folder| path.with_file_name(folder).read_dir().ok());
-    folder.is_some_and(|mut files| files.next().is_some())
+    let is_filled =
+        |it| (path.with_file_name(it).read_dir()).is_ok_and(|mut it| it.next().is_some());
+    !unpack::is_supported(path) && archive(&name).is_some_and(|it| !is_filled(it))
 }
 
 /// Returns a file's name without its extension, if the file may contain code. Such a file ends in
@@ -228,9 +234,9 @@ pub(crate) fn sender(name: &str) -> Option<Sender<'_>> {
             [2000..2100, ..=12, ..=31, ..] | [..=31, ..=31, 2000..2100, ..]
         )
     };
-    moodle(name)
-        .or(blackboard(name))
-        .or(canvas(name).filter(is_no_date))
+    moodle(name).or(blackboard(name)).or(canvas(name)
+        .find(|it| !is_number(it.name))
+        .filter(is_no_date))
 }
 
 fn moodle(whole: &str) -> Option<Sender<'_>> {
@@ -269,9 +275,10 @@ fn blackboard(whole: &str) -> Option<Sender<'_>> {
 }
 
 /// Canvas joins these parts: the student's name, `LATE` for a late submission, the student's id, and
-/// either the file's id and its original name, or `text.html` or `link.html`.
-pub(crate) fn canvas(whole: &str) -> Option<Sender<'_>> {
-    whole.match_indices('_').find_map(|(end, _)| {
+/// either the file's id and its original name, or `text.html` or `link.html`. A group's name may
+/// have numbers too, so this returns every reading.
+pub(crate) fn canvas(whole: &str) -> impl Iterator<Item = Sender<'_>> {
+    whole.match_indices('_').filter_map(|(end, _)| {
         let (key, rest) = (&whole[..end], &whole[end + 1..]);
         let (name, id) = key.rsplit_once('_')?;
         let file = match rest {
@@ -280,7 +287,7 @@ pub(crate) fn canvas(whole: &str) -> Option<Sender<'_>> {
         };
         // An anonymous student's id contains letters.
         let is_id = is_number(id) || name.rsplit('_').next() == Some("anon");
-        (is_id && !is_number(name)).then(|| Sender {
+        is_id.then(|| Sender {
             platform: Platform::Canvas,
             key,
             name: name.strip_suffix("_LATE").unwrap_or(name),

@@ -187,6 +187,7 @@ impl<'a> Project<'a> {
             let mut entries = handed_in::entries(&folder)?;
             entries.retain(|it| {
                 !names::is_hidden(&it.name)
+                    && names::archive(&it.name).is_none()
                     && !WalkDir::new(&it.path)
                         .into_iter()
                         .flatten()
@@ -283,7 +284,7 @@ fn copy_file(from: &Path, to: &Path) -> Result<(), Failure> {
 
 /// Recreates symbolic links, such as those in `node_modules`. A missing one shows when the engine
 /// starts.
-fn link(links: Vec<(PathBuf, PathBuf)>) {
+pub(super) fn link(links: Vec<(PathBuf, PathBuf)>) {
     for (target, place) in links {
         #[cfg(unix)]
         let _ = std::os::unix::fs::symlink(target, place);

@@ -3,14 +3,14 @@
 use std::cell::Cell;
 use std::error::Error;
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::time::{Duration, Instant, SystemTime};
 
 use super::class_list::{COPIES, Mark, Marks, Source};
 use super::handed_in::{Student, Submissions};
 use super::names::Platform;
 use super::scores::{Score, Scores, State, TaskScore};
-use super::{GradeOptions, csv, gradescope, groups, junit, table};
+use super::{GradeOptions, csv, gradescope, groups, junit, reuse, table};
 use crate::failure::Failure;
 use crate::words::indented;
 use crate::{feedback, progress, say};
@@ -25,7 +25,10 @@ pub(super) type Interim<'a> = &'a dyn Fn(Vec<TaskScore>) -> Result<(), Failure>;
 
 /// Whether grading writes a file with this name.
 pub(super) fn is_own(name: &str) -> bool {
-    name == RESULTS || feedback::is_own(name) || FILES.contains(&name) || COPIES.contains(&name)
+    [RESULTS, reuse::RECORD].contains(&name)
+        || feedback::is_own(name)
+        || FILES.contains(&name)
+        || COPIES.contains(&name)
 }
 
 /// Fails early if the results could not be used. Removes a `results.json` of an earlier run, which
@@ -45,7 +48,9 @@ pub(super) fn prepare(all: &mut Submissions<'_>, options: &GradeOptions) -> Resu
             copy.display()
         )));
     }
-    if let Some(first) = all.students.first()
+    // The summary names the members of this group.
+    let is_explained = |it: &Student<'_>| it.is_of_default_group() && !all.ungrouped.is_empty();
+    if let Some(first) = all.students.iter().find(|it| !is_explained(it))
         && all.students.iter().all(|it| it.row.is_none())
     {
         return Err(Failure::Failed(format!(
@@ -72,7 +77,7 @@ pub(super) fn prepare(all: &mut Submissions<'_>, options: &GradeOptions) -> Resu
         };
         let is_listed_partner = |it: &Student<'_>| it.works_with(student) && it.row.is_some();
         let what = match student.row {
-            None if all.students.iter().any(is_listed_partner) => continue,
+            None if is_explained(student) || all.students.iter().any(is_listed_partner) => continue,
             None => &format!(
                 "matches no row of the class list, or several, so its mark is only in scores.csv. \
                  Export the list again, with its column \"{}\" unedited, or name the folder \
@@ -88,12 +93,15 @@ pub(super) fn prepare(all: &mut Submissions<'_>, options: &GradeOptions) -> Resu
     Ok(())
 }
 
-fn folder<'a>(all: &Submissions<'_>, options: &'a GradeOptions) -> &'a Path {
+fn folder(all: &Submissions<'_>, options: &GradeOptions) -> PathBuf {
+    let mut name = (options.submissions.file_stem().unwrap_or_default()).to_owned();
+    name.push("-marks");
     match &options.out {
-        Some(out) => out,
+        Some(out) => out.clone(),
         // The student's folder is only read.
-        None if all.is_single => Path::new(""),
-        None => &options.submissions,
+        None if all.is_single => PathBuf::new(),
+        None if all.download.is_some() => options.submissions.with_file_name(name),
+        None => options.submissions.clone(),
     }
 }
 
@@ -128,7 +136,7 @@ pub(super) fn grade_class<'a>(
     }
     let began = Instant::now();
     let mut written = Vec::new();
-    let mut pages = feedback::Pages::new(out);
+    let mut pages = feedback::Pages::new(&out);
     // There may be several versions.
     let best = Cell::new(0);
     let interim = |tasks| {
@@ -172,6 +180,12 @@ pub(super) fn grade_class<'a>(
     let mut upload = list.fill(&marks(all, &scores, options));
     if !all.problems.is_empty() {
         let line = "Some work has no clear owner: see the first notes under \"Please check\".";
+        upload.report.push(line.to_owned());
+    }
+    let is_open = !all.problems.is_empty() || scores.students.iter().any(|it| it.not_graded > 0);
+    if is_open && all.download.is_some() {
+        let line = "To change or remove a student's files, unpack the download into a new folder, \
+                    and grade that folder.";
         upload.report.push(line.to_owned());
     }
     say!("");
@@ -219,7 +233,11 @@ fn hand_back(
     pages: &mut feedback::Pages,
 ) -> Result<(), Failure> {
     let points = match (&all.list, mark(members, score, options)) {
-        (Some(list), Mark::Share(share, _)) => Some(list.points(share)),
+        // The page must not contradict the gradebook.
+        (Some(list), Mark::Share(share, _)) => {
+            let mut rows = members.iter().filter_map(|it| it.row);
+            (!rows.any(|it| list.keeps_mark(it, share))).then(|| list.points(share))
+        }
         (_, Mark::Draft) => Some("No mark, because this is only a draft".to_owned()),
         _ => None,
     };
@@ -280,6 +298,9 @@ fn marks(all: &Submissions<'_>, scores: &Scores, options: &GradeOptions) -> Mark
             let mark = score.map_or(Mark::NotGraded, |it| mark(members, it, options));
             marks.insert(row, (source, mark));
         }
+    }
+    for row in &all.ungrouped {
+        (marks.entry(*row)).or_insert((Source::Partner, Mark::Ungrouped));
     }
     marks
 }

@@ -10,7 +10,7 @@ use std::path::Path;
 use super::class_list::ClassList;
 use super::handed_in::{Entry, Student, Submissions, entries};
 use super::names::{self, Platform, Sender};
-use super::{GradeOptions, archives, class_list, download, engines, groups};
+use super::{GradeOptions, archives, class_list, download, engines, groups, reuse};
 use crate::failure::Failure;
 
 /// Finds the students and their files, without looking for answers.
@@ -18,13 +18,19 @@ pub(super) fn find(
     options: &GradeOptions,
     is_single: bool,
 ) -> Result<Submissions<'static>, Failure> {
-    let path = &options.submissions;
-    let is_single = is_single || path.is_file();
-    let read = |list| ClassList::read(list, options.column.as_deref());
+    let read = |list| ClassList::read(list, options);
     let list = options.class_list.as_deref().map(read).transpose()?;
+    let download = archives::download(options)?;
+    let path = (download.as_ref()).map_or(&*options.submissions, |it| it.folder.path());
+    let is_single = download.is_none() && (is_single || path.is_file());
+    if is_single && options.added.is_some() {
+        return Err(Failure::Usage("--add needs a class".to_owned()));
+    }
     let mut class = Class {
         list: list.as_ref(),
         options,
+        folder: path,
+        faults: download.as_ref().map(|it| &it.faults),
         students: BTreeMap::new(),
         notes: Vec::new(),
         problems: Vec::new(),
@@ -35,12 +41,19 @@ pub(super) fn find(
         let sender = class.senders(&entry).remove(0);
         class.give(&entry[0], &entry[0].name, sender);
     } else {
-        class.sort(&entries(path)?);
+        for folder in options.added.as_deref().into_iter().chain([path]) {
+            class.sort(&entries(folder)?);
+        }
     }
     let mut students: Vec<_> = class.students.into_values().collect();
     let mut worksheet = Vec::new();
     if let Some((list, path)) = class.list.zip(options.class_list.as_ref()) {
         let failed = |why| Failure::Failed(format!("{} {why}", path.display()));
+        if download.is_some() {
+            download::check_names(list, path, &options.submissions).map_err(failed)?;
+        } else if !is_single {
+            reuse::check(&students, options)?;
+        }
         worksheet = download::match_rows(list, &mut students).map_err(failed)?;
     }
     let parse = |file: &[u8]| groups::of_file(file, class.list, &mut students, &worksheet);
@@ -50,6 +63,7 @@ pub(super) fn find(
     };
     groups::assign(&worksheet, &file, &mut students);
     (class.problems).extend(groups::unlisted(&worksheet, &file, &students));
+    let ungrouped = groups::ungrouped(&worksheet, &students);
     students.retain(|it| it.is_present() || it.group.is_some());
     students.sort_by_key(|it| it.group);
     if let Some(list) = class.list {
@@ -57,6 +71,13 @@ pub(super) fn find(
         (class.problems).extend(download::unknown_partners(list, &students));
     }
     tell_apart(&mut students);
+    let mut has_stale = false;
+    for student in &mut students {
+        has_stale |= archives::open(student, download.is_some())?;
+    }
+    let note = "Archives were unpacked anew, and the folders with their names were not graded. To \
+                grade such a folder, move its archive out";
+    class.notes.extend(has_stale.then(|| note.to_owned()));
     Ok(Submissions {
         students,
         notes: class.notes,
@@ -64,12 +85,16 @@ pub(super) fn find(
         is_single,
         list,
         has_shared_status: !worksheet.is_empty(),
+        ungrouped,
+        download,
     })
 }
 
 struct Class<'a> {
     list: Option<&'a ClassList>,
     options: &'a GradeOptions,
+    folder: &'a Path,
+    faults: Option<&'a BTreeMap<String, String>>,
     /// By their key, and whether they may be a Moodle draft, which a teacher's folder must not join.
     students: BTreeMap<(String, bool), Student<'static>>,
     notes: Vec<String>,
@@ -90,8 +115,7 @@ impl Class<'_> {
                     Some(inside) => self.sort(&inside),
                     None => self.give(entry, &entry.name, None),
                 },
-                Some(_) if names::is_unpacked(&entry.path) => {}
-                // A student whose archive is still packed needs a row too.
+                Some(name) if self.is_section(&entry.path.with_file_name(name)) => {}
                 Some(name) => self.give(entry, name, None),
                 None if self.row_called(stem).is_some() => self.give(entry, stem, None),
                 None => self.note_stray(entry),
@@ -107,6 +131,10 @@ impl Class<'_> {
     fn row_called(&self, name: &str) -> Option<usize> {
         let rows = self.list?.rows_by_name().get(&class_list::folded(name))?;
         rows.first().copied().filter(|_| rows.len() == 1)
+    }
+
+    fn is_section(&self, path: &Path) -> bool {
+        self.section(&Entry::at(true, path.to_owned())).is_some()
     }
 
     /// The entries of a folder that holds students, and is not a student's.
@@ -157,8 +185,12 @@ impl Class<'_> {
             it.platform != Platform::Canvas || files.contains(it.key) || folders[it.key] == 1
         };
         let believed = all.iter().zip(senders).map(|(entry, sender)| {
-            let listed = names::canvas(&entry.name).filter(|it| self.is_listed(it));
-            sender.filter(is_likely).or(listed)
+            let mut listed = names::canvas(&entry.name).filter(|it| self.is_listed(it));
+            match (listed.next(), listed.next()) {
+                (None, _) => sender.filter(is_likely),
+                // The name may have the ids of two students.
+                (first, second) => first.filter(|_| second.is_none()),
+            }
         });
         believed.collect()
     }
@@ -182,8 +214,8 @@ impl Class<'_> {
             platform: sender.map(|it| it.platform),
             ..Student::new(name, sender, row)
         });
-        if let Some(note) = archives::outdated(entry) {
-            student.crowd = Some(note);
+        if let Some(why) = self.faults.and_then(|it| it.get(&entry.name)) {
+            student.crowd = Some(why.clone());
         }
         if entry.is_folder && !student.entries.iter().any(|it| it.is_folder) {
             student.id.clone_from(&entry.name);
@@ -234,7 +266,7 @@ impl Class<'_> {
     }
 
     fn below(&self, path: &Path) -> String {
-        let below = path.strip_prefix(&self.options.submissions);
+        let below = path.strip_prefix(self.folder);
         below.unwrap_or(path).display().to_string()
     }
 }

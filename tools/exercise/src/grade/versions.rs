@@ -278,13 +278,15 @@ pub(super) fn crowd(files: &[&Path]) -> Option<String> {
     let mut folders = BTreeSet::new();
     for file in files {
         let folder = file.strip_prefix(common).ok()?.parent()?.iter().next()?;
-        if is_impersonal(&folder.to_string_lossy()) {
+        let folder = folder.to_string_lossy();
+        let folder = names::archive(&folder).unwrap_or(&folder);
+        if is_impersonal(folder) {
             return None;
         }
         folders.insert(common.join(folder).display().to_string());
     }
     // The repository has a folder for each language.
-    (!common.iter().any(|it| it == FOLDER)).then(|| {
+    (folders.len() > 1 && !common.iter().any(|it| it == FOLDER)).then(|| {
         format!(
             "there are answers in {}. If these are students, move them into the class's folder; if \
              they are versions, grade with a class list or --single",

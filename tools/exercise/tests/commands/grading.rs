@@ -531,7 +531,7 @@ fn being_held_up_changes_no_mark_and_being_killed_leaves_the_claim_open() {
                 &only_for_ten(&shell("kill -s KILL $PPID")),
             ),
             ("late/double.rs", &only_for_ten(&misses)),
-            ("packed/all.zip", "PK"),
+            ("packed/all.rar", "PK"),
             ("slowed/double.rs", &only_for_ten(&suspend(3))),
         ],
     );
@@ -546,7 +546,7 @@ fn being_held_up_changes_no_mark_and_being_killed_leaves_the_claim_open() {
             "packed ? not graded",
             "slowed 2/2",
             "killed: not graded in 01.1: it was killed from outside",
-            "packed: not graded in 01.1: all.zip is an archive",
+            "packed: not graded in 01.1: all.rar is an archive",
         ],
     );
     assert_says(

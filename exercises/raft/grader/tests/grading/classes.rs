@@ -1,12 +1,14 @@
-//! In a random class, each student gets the right mark, or the exit code is 1.
+//! In a random class, each student gets the right mark, or the exit code is 1. After an extension, it
+//! is graded again, and no mark in the list changes.
 
-use std::fs;
+use std::collections::BTreeMap;
 
 use harness::needs;
 use rand::rngs::StdRng;
 use rand::seq::IndexedRandom as _;
 use rand::{RngExt as _, SeedableRng as _};
 
+use super::archives::{tar, zip};
 use super::{PYTHON, Teacher};
 
 const NAMES: [&str; 10] = [
@@ -89,6 +91,8 @@ struct Student {
     mail: Option<u8>,
     /// Whether the download lacks the upload.
     is_lost: bool,
+    /// The mark in the class list.
+    entered: Option<u8>,
 }
 
 #[derive(Debug)]
@@ -132,6 +136,7 @@ impl Class {
                     .then(|| 20 * random.random_range(0..2)),
                 // Canvas's list does not show who has submitted.
                 is_lost: platform != Canvas && random.random_bool(0.1),
+                entered: None,
             };
             let partner = students.iter().find(|it| it.group == student.group);
             if let Some(it) = partner.filter(|_| platform == MoodleGroups) {
@@ -164,8 +169,24 @@ impl Class {
         self.partners(student).filter_map(work).max()
     }
 
-    fn files(&self, random: &mut StdRng) -> Vec<(String, &'static str)> {
-        let (mut files, has_copies) = (Vec::new(), random.random_bool(0.3));
+    /// One student hands in other work, and the teacher enters a mark by hand.
+    fn extend(&mut self, random: &mut StdRng) {
+        let late = *self.students.choose(random).unwrap();
+        let is_shared = self.platform == Platform::MoodleGroups;
+        for it in &mut self.students {
+            if it.id == late.id || is_shared && it.group == late.group {
+                (it.state, it.upload) = (State::Submitted, 20 - late.upload);
+                (it.mail, it.is_lost) = (None, false);
+            }
+        }
+        let place = random.random_range(0..self.students.len());
+        self.students[place].entered = [0, 14, 20].choose(random).copied();
+    }
+
+    /// The platform's uploads, and the work that came by mail.
+    fn files(&self, random: &mut StdRng, run: u8) -> [BTreeMap<String, Vec<u8>>; 2] {
+        let [mut files, mut mail] = [const { BTreeMap::new() }; 2];
+        let has_copies = random.random_bool(0.3);
         for it @ Student { id, name, .. } in &self.students {
             let file = match self.platform {
                 Platform::Moodle => {
@@ -182,17 +203,25 @@ impl Class {
                         it.group + 1
                     )
                 }
-                Platform::Canvas => format!("student_{id}_500_"),
-                Platform::Blackboard => format!("Raft_s_{id}_attempt_2026-12-01-09-30-00_"),
+                Platform::Canvas => format!("student_{id}_50{run}_"),
+                Platform::Blackboard => format!("Raft_s_{id}_attempt_2026-12-0{run}-09-30-00_"),
             };
             if matches!(it.state, State::Draft | State::Submitted) && !it.is_lost {
-                files.push((file + "raft.py", engine(it.upload)));
+                let (name, content) = match random.random_range(0..3) {
+                    0 => ("raft.zip", zip(&[("raft.py", engine(it.upload))])),
+                    1 => ("raft.tar.gz", tar("raft.py", engine(it.upload))),
+                    _ => ("raft.py", engine(it.upload).into()),
+                };
+                files.insert(file + name, content);
             }
             if let Some(points) = it.mail {
-                files.push((format!("{}/raft.py", it.called(random)), engine(points)));
+                mail.insert(
+                    format!("{}/raft.py", it.called(random)),
+                    engine(points).into(),
+                );
             }
         }
-        files
+        [files, mail]
     }
 
     fn list(&self, random: &mut StdRng) -> String {
@@ -223,16 +252,20 @@ impl Class {
                 } else {
                     "1 May 2026"
                 };
-                let (status, cell) = (
+                let (status, mark) = (
                     words[*state as usize],
-                    ["", "In Progress", "", "Needs Grading"],
+                    it.entered.map_or_default(|it| format!("{it}.00")),
                 );
+                let cell = ["", "In Progress", "", "Needs Grading"][*state as usize];
                 match self.platform {
-                    Platform::Canvas => format!("\n{name},{id},{mail},A,"),
-                    Platform::Blackboard => {
-                        format!("\n,{name},s_{id},{mail},{}", cell[*state as usize])
+                    Platform::Canvas => format!("\n{name},{id},{mail},A,{mark}"),
+                    Platform::Blackboard if cell.is_empty() || mark.is_empty() => {
+                        format!("\n,{name},s_{id},{mail},{cell}{mark}")
                     }
-                    _ => format!("\nP {id},{name},{mail},{status}{end},{group},20.00,Ja,{date},-"),
+                    Platform::Blackboard => format!("\n,{name},s_{id},{mail},{cell}({mark})"),
+                    _ => format!(
+                        "\nP {id},{name},{mail},{status}{end},{group}{mark},20.00,Ja,{date},-"
+                    ),
                 }
             },
         );
@@ -278,48 +311,92 @@ impl Student {
         }
     }
 
+    /// The mark after the import of `upload`.
     fn mark_in(&self, upload: &str) -> Option<u8> {
         let mut rows = upload.lines().map(|it| it.split(',').collect::<Vec<_>>());
         let is_grade = |it: &&str| ["Grade", "Βαθμός"].contains(it) || it.starts_with("Raft ");
         let column = rows.next().unwrap().iter().position(is_grade).unwrap();
         let mail = format!("s{}@example.org", self.id);
-        rows.find(|it| it.contains(&&*mail))?[column].parse().ok()
+        let Some(row) = rows.find(|it| it.contains(&&*mail)) else {
+            return self.entered;
+        };
+        let number = row[column].trim_matches(|it: char| !it.is_numeric());
+        number.trim_end_matches(".00").parse().ok()
     }
 }
 
-/// Returns whether the class was accepted.
-fn check(seed: u64) -> bool {
-    let random = &mut StdRng::seed_from_u64(seed);
-    let class = Class::new(random);
-    let (files, list, groups) = (
-        class.files(random),
+/// Grades the class as it is now, imports the marks, and returns whether the files were accepted.
+fn grade(teacher: &Teacher, class: &mut Class, random: &mut StdRng, run: u8, seed: u64) -> bool {
+    let ([uploads, mail], list, groups) = (
+        class.files(random, run),
         class.list(random),
         class.groups(random),
     );
-    let teacher = Teacher::of(&files.iter().map(|it| (&*it.0, it.1)).collect::<Vec<_>>());
-    fs::write(teacher.path("list.csv"), &list).unwrap();
-    fs::write(teacher.path("groups.csv"), &groups).unwrap();
-    let mut grader = teacher.command("class", &["--class-list=list.csv"]);
+    teacher.write("list.csv", &list);
+    teacher.write("groups.csv", &groups);
+    // Some teachers unpack each download into the same folder.
+    let source = if seed.is_multiple_of(4) {
+        "class"
+    } else {
+        "all.zip"
+    };
+    teacher.write("all.zip", zip(&Vec::from_iter(&uploads)));
+    for (name, content) in &uploads {
+        teacher.write(&format!("class/{name}"), content);
+    }
+    for (name, content) in &mail {
+        teacher.write(&format!("mail{run}/{name}"), content);
+    }
+    let mut grader = teacher.command(source, &["--class-list=list.csv"]);
+    if !mail.is_empty() {
+        grader.arg(format!("--add=mail{run}"));
+    }
     if class.has_groups && (class.platform != Platform::MoodleGroups || random.random_bool(0.2)) {
         grader.arg("--groups=groups.csv");
     }
+    teacher.write("upload.csv", &list);
     let output = grader.output().unwrap();
+    let said = String::from_utf8([output.stderr, output.stdout].concat()).unwrap();
     let story = format!(
-        "{list}\n\n{groups}\n\n{:#?}\n{}{}\n\
+        "{list}\n\n{groups}\n\nrun {run} of {source}: {:#?}\n{said}\n\
          To repeat: SEED={seed} cargo test -p course-grader --test grading classes",
-        files.iter().map(|it| &it.0).collect::<Vec<_>>(),
-        String::from_utf8_lossy(&output.stderr),
-        String::from_utf8_lossy(&output.stdout),
+        uploads.keys().chain(mail.keys()).collect::<Vec<_>>(),
     );
-    if output.status.code() == Some(1) {
-        return false;
-    }
-    assert!(output.status.success(), "{story}");
+    assert!(matches!(output.status.code(), Some(0 | 1)), "{story}");
+    let said = said.split_whitespace().collect::<Vec<_>>().join(" ");
+    let has_problem = ["error:", "NO MARK", "no clear owner"]
+        .iter()
+        .any(|it| said.contains(it));
+    let (upload, mut kept) = (teacher.read("upload.csv"), 0);
     for student in &class.students {
-        let mark = student.mark_in(&teacher.read("upload.csv"));
-        assert_eq!(mark, class.right_mark(student), "{student:?}\n{story}");
+        let (mark, right) = (student.mark_in(&upload), class.right_mark(student));
+        if student.entered.is_some() || !has_problem {
+            assert_eq!(mark, student.entered.or(right), "{student:?}\n{story}");
+        }
+        kept += usize::from(right.is_some() && right != mark);
     }
-    true
+    assert_eq!(
+        output.status.success(),
+        !has_problem && kept == 0,
+        "{story}"
+    );
+    assert!(
+        has_problem || said.matches(", graded ").count() == kept,
+        "{story}"
+    );
+    for student in &mut class.students {
+        student.entered = student.mark_in(&upload);
+    }
+    !has_problem
+}
+
+/// Returns whether the class was accepted both times.
+fn check(seed: u64) -> bool {
+    let random = &mut StdRng::seed_from_u64(seed);
+    let (teacher, mut class) = (Teacher::of(&[]), Class::new(random));
+    let is_accepted = grade(&teacher, &mut class, random, 1, seed);
+    class.extend(random);
+    grade(&teacher, &mut class, random, 2, seed) && is_accepted
 }
 
 #[test]
@@ -331,9 +408,9 @@ fn each_student_gets_the_right_mark_or_the_exit_code_is_1() {
         check(seed.parse().unwrap());
         return;
     }
-    let count = std::env::var("CLASSES").map_or(100, |it| it.parse().unwrap());
+    let count = std::env::var("CLASSES").map_or(60, |it| it.parse().unwrap());
     let accepted = (0..count).filter(|it| check(*it)).count();
     // A grader that refuses everything must not pass.
-    assert!(3 * accepted as u64 > count, "{accepted} of {count}");
+    assert!(4 * accepted as u64 > count, "{accepted} of {count}");
     println!("{accepted} of {count} classes were accepted");
 }

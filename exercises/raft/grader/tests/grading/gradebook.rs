@@ -26,7 +26,7 @@ fn canvas_gets_only_final_marks() {
         return;
     }
     let teacher = Teacher::of(&[
-        ("anna_1001_51_20260001.tar", "PK"),
+        ("anna_1001_51_20260001.7z", "PK"),
         ("anna_1001_51_20260001/raft.py", PYTHON),
         ("anna_1001_52_report.pdf", ""),
         ("ben_LATE_1002_53_run.sh", QUITS),
@@ -269,7 +269,12 @@ fn blackboard_may_escape_an_assignments_name_but_not_change_its_number() {
         0,
         &[],
     );
-    for (other, number) in [("Raft 1.1", "11"), ("Raft 11", "1-1"), ("Raft 2011", "11")] {
+    for (other, number) in [
+        ("Raft 1.1", "11"),
+        ("Raft 11", "1-1"),
+        ("Raft 2011", "11"),
+        ("Raft 11+", "11"),
+    ] {
         let teacher = Teacher::of(&[(&upload(other), QUITS)]);
         fs::write(teacher.path("list.csv"), list.replace("11", number)).unwrap();
         let grader = teacher.command("class", &["--class-list=list.csv"]);
@@ -330,43 +335,4 @@ fn a_list_in_an_older_encoding_is_read_and_keeps_its_bytes() {
     fs::write(teacher.path("list.csv"), list(b"")).unwrap();
     teacher.expect(teacher.command("class", &["--class-list=list.csv"]), 0, &[]);
     assert_eq!(fs::read(teacher.path("upload.csv")).unwrap(), list(b"0"));
-}
-
-#[test]
-fn code_that_a_replaced_archive_has_left_behind_gets_no_mark() {
-    if needs::program("python3").is_none() {
-        return;
-    }
-    let teacher = Teacher::of(&[("anna/old/run.sh", QUITS), ("anna/run.sh", "exit")]);
-    let zip = |arguments: &str| {
-        let mut python = std::process::Command::new("python3");
-        python.args(["-m", "zipfile"]).args(arguments.split(' '));
-        assert!(
-            python
-                .current_dir(teacher.path("class/anna"))
-                .status()
-                .unwrap()
-                .success()
-        );
-    };
-    let expect = |code, says| teacher.expect(teacher.command("class", &[]), code, says);
-    zip("-c work.zip old");
-    zip("-e work.zip work");
-    expect(0, &[]);
-    zip("-c work.zip run.sh");
-    zip("-e work.zip work");
-    expect(
-        1,
-        &["run.sh may be outdated, because it is not in class/anna/work.zip"],
-    );
-    fs::remove_dir_all(teacher.path("class/anna/work")).unwrap();
-    zip("-e work.zip work");
-    expect(0, &[]);
-    zip("-c outer.zip work.zip");
-    zip("-e outer.zip outer");
-    zip("-e outer/work.zip outer/work");
-    expect(0, &[]);
-    zip("-c work.zip run.sh old");
-    zip("-c outer.zip work.zip");
-    expect(1, &["work.zip may be outdated"]);
 }

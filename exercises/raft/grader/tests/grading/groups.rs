@@ -124,58 +124,12 @@ fn mail_from_one_member_counts_for_a_moodle_group_only_if_the_teacher_says_so() 
         &["3 got a mark"],
     );
     grade(&[blue, "Red"], [&list, ""], 0, &["3 got a mark"]);
-    // Students without a group share one draft, but not the work that one of them has mailed.
     let drafts = list.replace("Reopened", "Draft (not submitted)");
-    let draft = "Red_0_assignsubmission_file";
-    for (mail, groups, code, says) in [
-        ("Anna Berg", "", 1, "may count for others in \"Red\""),
-        ("Anna Berg", "Anna Berg", 1, "--groups: Ben Cole."),
-        ("Anna Berg", "Anna Berg,-\nBen Cole", 0, "2 got a mark"),
-        ("Anna Berg", "Anna Berg,Ben Cole", 0, "3 got a mark"),
-        ("Red", "", 0, "3 got a mark"),
-    ] {
-        grade(&[blue, draft, mail], [&drafts, groups], code, &[says]);
-    }
     let (numbered, whole) = ("Red_7_assignsubmission_file", "Put the whole group");
     grade(&[blue, numbered, "Anna Berg"], [&drafts, ""], 1, &[whole]);
-    let teacher = grade(&[blue, draft, "Red"], [&drafts, ""], 0, &[]);
-    assert!(!teacher.read("scores.csv").contains(draft));
-    let unnumbered = "Red_assignsubmission_file";
-    grade(
-        &[blue, unnumbered, "Red"],
-        [&drafts, ""],
-        0,
-        &["3 got a mark"],
-    );
-    let unclear = ["whether Anna Berg is the work of all"];
-    grade(
-        &[blue, draft, "Red", "Anna Berg"],
-        [&drafts, ""],
-        1,
-        &unclear,
-    );
-    // The same goes for what they have submitted together.
+    let teacher = grade(&[blue, numbered, "Red"], [&drafts, ""], 0, &["3 got"]);
+    assert!(!teacher.read("scores.csv").contains(numbered));
     let shared = list.replace("Reopened", "Submitted for grading");
-    for groups in ["", "Name,Group\nAnna Berg,Red\nBen Cole,Red"] {
-        grade(&[blue, draft, "Anna Berg"], [&shared, groups], 1, &unclear);
-    }
-    grade(
-        &[blue, draft, "Red/Anna Berg"],
-        [&shared, ""],
-        0,
-        &["3 got"],
-    );
-    let (moved, apart) = (format!("Ben Cole/{draft}"), "Anna Berg,-\nBen Cole,-");
-    grade(
-        &[blue, &moved, "Anna Berg"],
-        [&shared, apart],
-        0,
-        &["3 got a mark"],
-    );
-    let pair = [&*shared, "Anna Berg,Ben Cole"];
-    let says = ["not the submission: P 1 Anna Berg; P 2", "3 got a mark"];
-    grade(&[blue, &moved], pair, 0, &says);
-    grade(&[blue], pair, 1, &["2 NO MARK, submitted, but"]);
     grade(
         &[blue, numbered, "Anna Berg"],
         [&shared, ""],
@@ -282,13 +236,59 @@ fn moodles_groups_count_if_each_member_has_a_copy_of_the_folder() {
 }
 
 #[test]
-fn the_default_group_shares_no_mark_if_a_copy_is_missing_or_has_no_code() {
-    let list = worksheet("Default group", "Blue", ["", ""]);
-    let list = list.replace("No submission", "Submitted for grading");
-    let folders = [
+fn the_default_groups_files_earn_nobody_a_mark() {
+    let blue = "Blue_1_assignsubmission_file";
+    let named = "2 NO MARK, in Moodle's default group";
+    for name in ["Default group", "Standardgruppe"] {
+        let list =
+            worksheet(name, "Blue", ["", ""]).replace("No submission", "Submitted for grading");
+        let upload = &format!("{name}_assignsubmission_file");
+        let teacher = grade(
+            &[blue, upload],
+            [&list, ""],
+            1,
+            &[named, "P 1 Anna Berg; P 2 Ben Cole"],
+        );
+        assert_eq!(teacher.read("upload.csv"), list.replace("Blue,", "Blue,0"));
+        assert!(teacher.read("scores.csv").contains(name));
+        grade(&[upload], [&list, ""], 1, &[named]);
+        let copy = format!("Name,Group\nAnna Berg,{name}\nBen Cole,{name}");
+        for (folders, groups, code, says) in [
+            (&[][..], &*copy, 1, "may mean \"no group\""),
+            (&[name], "", 1, named),
+            (&["Anna Berg"], "", 1, "--groups: Anna Berg."),
+            (&["Anna Berg"], "Anna Berg,-", 1, "by hand: P 2 Ben Cole"),
+            (&["Anna Berg"], "Anna Berg,Ben Cole", 0, "3 got a mark"),
+        ] {
+            let folders = [&[blue, upload], folders].concat();
+            grade(&folders, [&list, groups], code, &[says]);
+        }
+        let drafts = list.replacen("Submitted for grading", "Draft (not submitted)", 2);
+        grade(
+            &[blue, upload],
+            [&drafts, ""],
+            0,
+            &["2 unchanged, only a draft"],
+        );
+    }
+    let list = worksheet("Default group", "Blue", ["", ""])
+        .replace("No submission", "Submitted for grading");
+    let copies = [
         "Blue-Cy Dorn_3_assignsubmission_file_",
         "Default group-Anna Berg_1_assignsubmission_file_",
         "Default group-Ben Cole_2_assignsubmission_file_",
+    ];
+    grade(&copies, [&list, ""], 1, &["1 got a mark", named]);
+}
+
+#[test]
+fn a_group_whose_name_has_no_number_shares_no_mark_if_a_copy_is_missing_or_has_no_code() {
+    let list = worksheet("Red", "Blue", ["", ""]);
+    let list = list.replace("No submission", "Submitted for grading");
+    let folders = [
+        "Blue-Cy Dorn_3_assignsubmission_file_",
+        "Red-Anna Berg_1_assignsubmission_file_",
+        "Red-Ben Cole_2_assignsubmission_file_",
         "Ben Cole",
     ];
     let says = ["2 got a mark", "1 NO MARK, submitted, but"];
@@ -297,6 +297,37 @@ fn the_default_group_shares_no_mark_if_a_copy_is_missing_or_has_no_code() {
     let no_code = format!("{}/__pycache__", folders[2]);
     let says = ["should be equal", "1 got a mark"];
     grade(&[folders[0], folders[1], &no_code], [&list, ""], 1, &says);
+}
+
+#[test]
+fn a_file_may_repeat_the_worksheets_group_of_one() {
+    let list = worksheet("Group 1", "Group 2", ["", ""]);
+    let groups = "Group,Name\nGroup 1,Anna Berg\nGroup 1,Ben Cole\nGroup 2,Cy Dorn";
+    grade(
+        &["Group 1_12_assignsubmission_file"],
+        [&list, groups],
+        0,
+        &["2 got a mark"],
+    );
+}
+
+#[test]
+fn a_canvas_groups_name_may_have_a_number_unless_that_is_a_students_id() {
+    for name in ["team_", ""] {
+        let uploads = [
+            &format!("{name}1_1001_5_all"),
+            &*format!("{name}2_LATE_1003_6_all"),
+        ];
+        let teacher = grade(&uploads, [CANVAS, ""], 0, &["2 got a mark"]);
+        assert!(teacher.read("upload.csv").ends_with("cdorn,A,0\n"));
+    }
+    let uploads = ["team_1002_1001_5_all", "team_2_1003_6_all"];
+    grade(
+        &uploads,
+        [CANVAS, ""],
+        1,
+        &["matches no row", "1 got a mark"],
+    );
 }
 
 #[test]
@@ -320,7 +351,7 @@ fn a_moodle_folders_number_counts_only_if_the_names_confirm_it() {
 #[test]
 fn a_partner_with_an_empty_cell_in_blackboard_is_not_counted_as_submitted() {
     let list = "Last Name,First Name,Username,Raft [Total Pts: 5 Score] |9\n\
-                Berg,Anna,anna,Needs Grading\nCole,Ben,ben,\nDorn,Cy,cy,3\n";
+                Berg,Anna,anna,Needs Grading\nCole,Ben,ben,\nDorn,Cy,cy,0\n";
     let folder = ["Raft_Red_attempt_2026-12-01-09-00-00_all"];
     let says = ["shows 2 of 3 students as submitted, and 1 more", "3 got"];
     grade(&folder, [list, "Group,A,B,C\nRed,anna,ben,cy"], 0, &says);

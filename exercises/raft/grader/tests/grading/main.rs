@@ -2,6 +2,7 @@
 
 #![cfg(all(unix, feature = "programs"))]
 
+mod archives;
 mod classes;
 mod doubts;
 mod feedback;
@@ -9,6 +10,7 @@ mod gradebook;
 mod gradescope;
 mod groups;
 mod overlooked;
+mod second_run;
 mod versions;
 
 use std::collections::BTreeMap;
@@ -43,16 +45,21 @@ impl Teacher {
     /// Writes these files into the folder `class`.
     fn of(files: &[(&str, &str)]) -> Self {
         let teacher = Teacher(TempDir::new().unwrap());
+        fs::create_dir(teacher.path("class")).unwrap();
         for (name, text) in files {
-            let path = teacher.path("class").join(name);
-            fs::create_dir_all(path.parent().unwrap()).unwrap();
-            fs::write(path, text).unwrap();
+            teacher.write(&format!("class/{name}"), text);
         }
         teacher
     }
 
     fn path(&self, name: &str) -> PathBuf {
         self.0.path().join(name)
+    }
+
+    fn write(&self, name: &str, content: impl AsRef<[u8]>) {
+        let path = self.path(name);
+        fs::create_dir_all(path.parent().unwrap()).unwrap();
+        fs::write(path, content).unwrap();
     }
 
     fn read(&self, name: &str) -> String {
@@ -251,7 +258,7 @@ fn work_that_this_machine_cannot_run_is_not_a_zero_in_any_file() {
         "`go run .` needs a program that this machine lacks",
         "found raft.js, but no way to start an engine",
         "raft.rs is in Rust",
-        "raft.zip is an archive",
+        "raft.zip was not unpacked",
     ];
     teacher.expect(grader, 1, &[&reasons[..], &["anna ? not graded"]].concat());
     let (csv, scores) = (teacher.read("scores.csv"), teacher.json("scores.json"));

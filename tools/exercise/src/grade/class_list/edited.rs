@@ -196,9 +196,9 @@ fn a_worksheet_with_a_marker_or_with_equal_marks_is_not_taken_for_an_edited_one(
         let mut table = with_column(table, 4, "Marker", ["", ""]);
         let expected = csv(&table, "12", COMMENT);
         assert_eq!(export.upload(&table).unwrap().0, expected);
-        (table[1][5], table[2][5]) = ("7.00".to_owned(), "7.00".to_owned());
+        (table[1][5], table[2][5]) = ("12".to_owned(), "12".to_owned());
         let (upload, _) = export.upload(&table).unwrap();
-        assert!(upload.contains("Submitted,,12,20.00"), "{upload}");
+        assert!(upload.contains(COMMENT), "{upload}");
     }
 }
 

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet, BinaryHeap};
 
 use super::{ClassList, folded, moodle};
-use crate::grade::names::{Platform, in_file, is_copy};
+use crate::grade::names::{in_file, is_copy};
 
 /// The name of each of Moodle's folders, and the row with its number.
 pub(crate) type Folders<'a> = [(&'a str, Option<usize>)];
@@ -35,8 +35,10 @@ impl ClassList {
         let placed = (grade.saturating_sub(2)..grade).filter(|it| {
             may_be_untitled && Some(*it) > self.layout.status && !self.layout.name.contains(it)
         });
-        let is_moodle = self.layout.platform == Platform::Moodle;
-        let Some(column) = titled.chain(placed).find(|it| is_moodle && is_used(it)) else {
+        let Some(column) = titled
+            .chain(placed)
+            .find(|it| self.is_moodle() && is_used(it))
+        else {
             return Ok(teams);
         };
         // Under another title, a teacher may have listed each student's partner.

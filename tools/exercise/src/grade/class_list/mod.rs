@@ -19,6 +19,7 @@ pub(super) use people::folded;
 pub(super) use sheet::{Row, Sheet};
 pub(super) use upload::{Mark, Marks, Source};
 
+use super::GradeOptions;
 use super::names::Platform;
 use crate::failure::Failure;
 
@@ -34,6 +35,7 @@ pub(crate) struct ClassList {
     layout: Layout,
     assignment: Assignment,
     maximum: f64,
+    replaces_marks: bool,
     rows_by_name: BTreeMap<String, Vec<usize>>,
 }
 
@@ -54,11 +56,13 @@ pub(super) fn read<T>(
 }
 
 impl ClassList {
-    /// `column` names the assignment, which is needed if the file has several.
-    pub(super) fn read(path: &Path, column: Option<&str>) -> Result<Self, Failure> {
-        read(path, |file| Self::parse(path, file, column))
+    pub(super) fn read(path: &Path, options: &GradeOptions) -> Result<Self, Failure> {
+        let mut list = read(path, |it| Self::parse(path, it, options.column.as_deref()))?;
+        list.replaces_marks = options.replaces_marks;
+        Ok(list)
     }
 
+    /// `column` names the assignment, which is needed if the file has several.
     fn parse(path: &Path, file: &[u8], column: Option<&str>) -> Result<Self, String> {
         let mut refusals = Vec::new();
         for sheet in Sheet::readings(file)? {
@@ -85,6 +89,7 @@ impl ClassList {
                 layout,
                 assignment,
                 maximum,
+                replaces_marks: false,
                 rows_by_name: BTreeMap::new(),
             };
             list.rows_by_name = list.index();
@@ -102,6 +107,10 @@ impl ClassList {
 
     fn header(&self) -> &[String] {
         &self.sheet.rows[self.layout.header].cells
+    }
+
+    pub(super) fn is_moodle(&self) -> bool {
+        self.layout.platform == Platform::Moodle
     }
 
     /// The name of the column with the ids that are in the download.

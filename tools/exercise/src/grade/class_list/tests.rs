@@ -126,7 +126,8 @@ fn a_translated_worksheet_gets_a_comment_in_place_of_our_last_one() {
 
 #[test]
 fn an_excuse_stays_and_a_replaced_mark_is_reported() {
-    let list = parse(export(0, "12.00"), Some("Raft (4711)")).unwrap();
+    let mut list = parse(export(0, "12.00"), Some("Raft (4711)")).unwrap();
+    list.replaces_marks = true;
     let (file, _) = filled(&list, "li_52_9_raft.py", share(1.0));
     assert!(file.ends_with(b"Points Possible,,,,20.00\n"));
     let (_, lines) = filled(&list, EXPORTS[0].1, share(1.0));

@@ -1,7 +1,7 @@
 //! Writes the file that the platform imports, and accounts for every student in it.
 //!
-//! The rule: a cell changes only to a final mark. Anything else stays out of the file, because
-//! Moodle would import `?` as 0.
+//! The rule: a cell changes only to a final mark, since Moodle would import `?` as 0. One that
+//! already has a mark changes only with `--replace`.
 
 use std::collections::BTreeMap;
 
@@ -17,6 +17,8 @@ pub(crate) enum Mark {
     Draft,
     NotHandedIn,
     NotGraded,
+    /// The student is in Moodle's default group, and has no work of their own.
+    Ungrouped,
 }
 
 /// Where the files of a student, or those of their group, come from.
@@ -36,11 +38,37 @@ pub(crate) struct Upload {
     pub(crate) file: Vec<u8>,
     /// These lines account for every student.
     pub(crate) report: Vec<String>,
-    /// Whether all work that was handed in has a mark, or is excused.
+    /// Whether all work that was handed in has its mark, or is excused.
     pub(crate) is_complete: bool,
 }
 
+const KEPT: &str = "KEPT, the list already has another mark. Change those that are outdated by hand, \
+                    or add --replace to overwrite all of them";
+const ZERO: &str = "Moodle 5.3 does not import a 0, so enter it by hand for";
+const UNSUBMITTED: &str = "has files, but they or a partner have not submitted. If that has changed, \
+                           download both again";
+const UNGROUPED: &str = "in Moodle's default group, whose files do not say who wrote them. Ask, and \
+                         enter the marks by hand";
+
 impl ClassList {
+    /// The mark in this row, unless it has none or that for this `share` of the points.
+    fn other_mark(&self, row: usize, share: f64) -> Option<&str> {
+        let cell = self.sheet.rows[row].cell(self.assignment.column);
+        // Blackboard puts the mark for an earlier attempt after the status, in brackets.
+        let old = match self.layout.platform {
+            Platform::Blackboard if !cell.contains(char::is_numeric) => "",
+            Platform::Blackboard => cell.trim_end_matches(')').rsplit('(').next()?,
+            _ => cell,
+        };
+        let is_equal = layout::points(old) == layout::points(&self.spelled(share));
+        (old.contains(char::is_alphanumeric) && !is_equal).then_some(old)
+    }
+
+    /// Whether this row keeps another mark than that for this `share` of the points.
+    pub(crate) fn keeps_mark(&self, row: usize, share: f64) -> bool {
+        !self.replaces_marks && self.other_mark(row, share).is_some()
+    }
+
     pub(crate) fn fill(&self, marks: &Marks) -> Upload {
         let column = self.assignment.column;
         let uploads = marks.iter().filter(|it| it.1.0 == Source::Platform);
@@ -48,6 +76,7 @@ impl ClassList {
         let locked = self.locked();
         let (mut cells, mut marked, mut others) = (BTreeMap::new(), 0, 0);
         let [mut changes, mut left, mut unchanged] = [const { BTreeMap::<_, Vec<_>>::new() }; 3];
+        let mut kept = Vec::new();
         for (at, row, _) in self.students() {
             let who = row.cells[..row.cells.len().min(self.layout.id.max(1) + 1)].join(" ");
             let (old, is_submitted) = (row.cell(column), submitted.contains(&at));
@@ -64,41 +93,43 @@ impl ClassList {
                 Some((source, Mark::Share(share, summary)))
                     if *source != Source::Partner || !is_submitted =>
                 {
+                    let (new, other) = (self.spelled(*share), self.other_mark(at, *share));
+                    if self.keeps_mark(at, *share) {
+                        kept.extend(other.map(|old| format!("{who} has {old}, graded {new}")));
+                        continue;
+                    }
                     let mut note = |what, detail: &str| {
-                        changes
-                            .entry(what)
-                            .or_default()
-                            .push(format!("{who}{detail}"));
+                        let lines = changes.entry(what).or_default();
+                        lines.push(format!("{who}{detail}"));
                     };
                     if is_submitted && *source == Source::Mail {
                         note("Graded a folder that you made, not the submission", "");
                     }
-                    let new = self.spelled(share * self.maximum);
-                    if old.contains(char::is_numeric) && layout::points(old) != layout::points(&new)
-                    {
+                    if let Some(old) = other {
                         note("Replaced an earlier mark", &format!(", {old} with {new}"));
                     }
-                    cells.insert((at, column), new);
-                    if let Some(comments) = self.layout.comments {
-                        let (comment, (start, end)) = (row.cell(comments), COMMENT);
-                        if comment.is_empty() || is_our_comment(comment) {
-                            cells.insert((at, comments), format!("{start}{summary}{end}"));
-                        } else {
-                            note("Kept your comment", "");
-                        }
+                    // Canvas would pass an equal mark on to partners, over what they have.
+                    let is_new = layout::points(old) != layout::points(&new);
+                    if is_new && new == "0" && self.is_moodle() {
+                        note(ZERO, "");
                     }
-                    if !locked.contains(&at) {
+                    cells.extend(is_new.then_some(((at, column), new)));
+                    match self.layout.comments.map(|it| (it, row.cell(it))) {
+                        Some((place, it)) if it.is_empty() || is_our_comment(it) => {
+                            cells.insert((at, place), [COMMENT.0, summary, COMMENT.1].concat());
+                        }
+                        Some(_) => note("Kept your comment", ""),
+                        None => {}
+                    }
+                    if !is_new || !locked.contains(&at) {
                         marked += 1;
                         continue;
                     }
                     (&mut left, "may be locked (see \"Grade can be changed\")")
                 }
                 _ if self.status(at) == Status::Draft => (&mut unchanged, "only a draft"),
-                Some((Source::Platform, Mark::Draft)) => (
-                    &mut left,
-                    "has files, but they or a partner have not submitted. If that has changed, \
-                     download both again",
-                ),
+                Some((Source::Platform, Mark::Draft)) => (&mut left, UNSUBMITTED),
+                Some((_, Mark::Ungrouped)) if is_submitted => (&mut left, UNGROUPED),
                 _ if is_submitted => (
                     &mut left,
                     "submitted, but their files are not in the folder",
@@ -113,7 +144,7 @@ impl ClassList {
             lines.entry(why).or_default().push(who);
         }
         let mut report = Vec::new();
-        if self.layout.platform == Platform::Moodle && self.layout.comments.is_none() {
+        if self.is_moodle() && self.layout.comments.is_none() {
             report.push("No comments were written: no column is clearly Moodle's for them.".into());
         }
         report.extend((changes.iter()).map(|(what, who)| format!("{what}: {}", who.join("; "))));
@@ -122,6 +153,9 @@ impl ClassList {
         report.push(format!(
             "{marked} got a mark in \"{name}\", out of {maximum} points."
         ));
+        if !kept.is_empty() {
+            report.push(format!("{} {KEPT}: {}", kept.len(), kept.join("; ")));
+        }
         for (what, lines) in [("NO MARK", &left), ("unchanged", &unchanged)] {
             let line = |(why, who): (_, &Vec<_>)| {
                 format!("{} {what}, {why}: {}", who.len(), who.join("; "))
@@ -134,7 +168,7 @@ impl ClassList {
                 _ => self.sheet.with_cells(&cells),
             },
             report,
-            is_complete: left.is_empty(),
+            is_complete: left.is_empty() && kept.is_empty(),
         }
     }
 
@@ -174,17 +208,13 @@ impl ClassList {
 
     /// A share of the points, in words.
     pub(crate) fn points(&self, share: f64) -> String {
-        format!(
-            "{} of {} points",
-            self.spelled(share * self.maximum),
-            self.spelled(self.maximum)
-        )
+        format!("{} of {} points", self.spelled(share), self.spelled(1.0))
     }
 
-    /// Rounds to hundredths, and uses the decimal mark of the file's maximum.
-    fn spelled(&self, points: f64) -> String {
+    /// A share of the points, rounded to hundredths, with the decimal mark of the file's maximum.
+    fn spelled(&self, share: f64) -> String {
         let mut marks = self.assignment.maximum.rmatches(['.', ',']);
-        let rounded = ((points * 100.0).round() / 100.0).min(self.maximum);
+        let rounded = ((share * self.maximum * 100.0).round() / 100.0).min(self.maximum);
         rounded
             .to_string()
             .replace('.', marks.next().unwrap_or("."))

@@ -250,13 +250,14 @@ fn check_labels(
         let may_be_default = |it: &Group| it.may_be_default && members.is_subset(&it.members);
         let is_suspect = has_one_word
             || !group.mail(students).is_empty() && worksheet.iter().any(may_be_default);
+        let is_confirmed = worksheet.iter().any(|it| it.members == *members);
         let why = if is_outsider && label.contains(char::is_alphabetic) {
             "which also names a student outside that group. If they are a member, add them. \
              Otherwise, give the group another name"
         } else if members.len() > 1 && (is_doubtful(label) || is_worded(&group) && is_suspect) {
             "which may mean \"no group\". If so, empty those cells, and give each of these \
              students a row. Otherwise, give the group a name such as \"Group 7\" that no other has"
-        } else if members.len() == 1 && may_be_split && !is_doubtful(label) {
+        } else if members.len() == 1 && may_be_split && !is_doubtful(label) && !is_confirmed {
             "with only one member. If that student works alone, empty the cell. Otherwise, write \
              the same name beside each member"
         } else {

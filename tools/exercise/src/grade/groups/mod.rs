@@ -3,7 +3,6 @@
 mod file;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::num::NonZeroU64;
 
 use unicode_normalization::UnicodeNormalization as _;
 
@@ -12,6 +11,9 @@ use super::handed_in::Student;
 use super::names::{in_file, is_copy};
 use super::scores::Score;
 use super::versions;
+
+/// Moodle's English name for the students without a group, who share one submission.
+pub(super) const DEFAULT: &str = "Default group";
 
 /// The numbers are places among the students.
 #[derive(Debug, Default)]
@@ -23,7 +25,9 @@ pub(super) struct Group {
     own: BTreeSet<usize>,
     /// Whether only a name that a teacher has typed into several rows makes this a group.
     is_joined: bool,
-    /// Whether this may be Moodle's default group, whose members need not know each other.
+    /// Whether this is Moodle's default group, whose members need not know each other.
+    is_default: bool,
+    /// Whether it may be, under a translated name.
     may_be_default: bool,
 }
 
@@ -100,7 +104,8 @@ fn claim(
                 && student.platform.is_some()
                 && student.has_handed_in()
                 && is_copy(&student.name, &group.label);
-            names[*it] == label && is_free && student.is_present() || has_copy
+            let is_theirs = names[*it] == label && is_free && student.is_present() || has_copy;
+            is_theirs && !student.is_of_default_group()
         };
         group.own = (0..students.len()).filter(is_own).collect();
         if group.uploads(students).count() > 1 || !group.own.iter().all(|it| claimed.insert(*it)) {
@@ -130,12 +135,14 @@ pub(super) fn of_worksheet(
     let mut groups: Vec<_> = teams.iter().map(group).collect();
     claim(&mut groups, students, str::to_owned)?;
     for group in &mut groups {
+        let is_its = |it: &Student<'_>| in_file(&it.name) == in_file(&group.label);
+        let mut unnumbered = students.iter().filter(|it| it.is_of_default_group());
         let upload = group.uploads(students).next();
-        // The default group's name is translated, but neither it nor its folder has a number.
-        group.may_be_default = match upload {
-            Some(it) => students[it].platform_id.parse::<NonZeroU64>().is_err(),
-            None => !file::is_numbered(&group.label),
-        };
+        group.is_default = upload.is_none() && (group.label == DEFAULT || unnumbered.any(is_its));
+        group.may_be_default = upload.is_none() && !file::is_numbered(&group.label);
+        if group.is_default {
+            group.own.clear();
+        }
         let mail = group.mail(students);
         let is_draft = (teams[&*group.label].iter()).any(|row| list.is_unsubmitted(*row));
         if let Some(draft) = upload.filter(|_| is_draft && !mail.is_empty()) {
@@ -221,8 +228,7 @@ pub(super) fn unlisted(
         let parts = file.iter().filter(|it| !it.members.is_disjoint(members));
         let mail: Vec<_> = (parts.chain([group]).flat_map(|it| it.mail(students))).collect();
         let id = &students[*mail.first()?].id;
-        // This name leaves no doubt that the others are not the sender's partners.
-        let is_needed = |it: &&usize| label != "Default group" || mail.contains(it);
+        let is_needed = |it: &&usize| !group.is_default || mail.contains(it);
         let missing = members.difference(&listed).filter(is_needed);
         let missing: Vec<_> = missing.map(|it| &*students[*it].name).collect();
         let how = if group.may_be_default {
@@ -240,6 +246,13 @@ pub(super) fn unlisted(
         })
     };
     worksheet.iter().filter_map(problem).collect()
+}
+
+/// The rows of the members of Moodle's default group.
+pub(super) fn ungrouped(worksheet: &[Group], students: &[Student<'_>]) -> Vec<usize> {
+    let groups = worksheet.iter().filter(|it| it.is_default);
+    let members = groups.flat_map(|it| &it.members);
+    members.filter_map(|it| students[*it].row).collect()
 }
 
 /// The groups among `students`. Somebody who works alone is a group of one.

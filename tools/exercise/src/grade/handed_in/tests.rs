@@ -9,6 +9,7 @@ use tempfile::TempDir;
 
 use super::super::GradeOptions;
 use super::super::known::{Known, Likeness};
+use super::super::names::PACKED;
 use super::{Submissions, read};
 use crate::failure::Failure;
 
@@ -232,9 +233,9 @@ fn the_readme_of_the_exercises_is_not_reported_but_a_student_s_own_is() {
 #[test]
 fn every_file_that_is_not_graded_is_named() {
     let school = School::new(&[
-        ("anna/homework.zip", "PK"),
-        ("ben/all.tar.gz", ""),
+        ("anna/all.tar.gz", ""),
         ("chris/essay.docx", "PK"),
+        ("dora/report.pdf", "%PDF"),
         ("chris/answers.txt", "I tried to predict it."),
         ("chris/main.rs", "fn main() {}"),
         ("dora/work.7z", ""),
@@ -247,14 +248,12 @@ fn every_file_that_is_not_graded_is_named() {
         school.told(),
         [
             "anna:",
-            "homework.zip is an archive. Unpack it and grade again",
-            "ben:",
-            "all.tar.gz is an archive. Unpack it and grade again",
+            "anna/all.tar.gz was not unpacked, because it has no files. Ask for it again",
             "chris:",
             "not recognized as an answer: answers.txt, essay.docx, main.rs",
             "dora: 01.2=work/ready_loop.rs",
             "emil:",
-            "emil.rar is an archive. Unpack it and grade again",
+            &format!("emil.rar {PACKED}"),
             "gus: 01.2=ready_loop.rs",
             "ready_loop.rs cannot be graded: the byte 0xE9 is not valid UTF-8 (line 1, column 7). \
              Save the file as UTF-8",
@@ -297,8 +296,8 @@ fn downloads_of_learning_platforms_are_sorted_by_student() {
         ("Ben Li_13_assignsubmission_file_ready_loop.rs", &one),
         ("coxchris_LATE_1234_5678_ready_loop-1.rs", &one),
         ("coxchris_LATE_1234_5679_prediction.rs", &two),
-        ("doedora_1235_5680_exercises.zip", "PK"),
-        ("fayfinn_1236_5681_all.tar", "PK"),
+        ("doedora_1235_5680_exercises.rar", "PK"),
+        ("fayfinn_1236_5681_all.7z", "PK"),
         ("fayfinn_1236_5681_all/ready_loop.rs", &one),
         (
             "HW 1_emil_attempt_2026-12-01-09-30-00.txt",
@@ -317,7 +316,7 @@ fn downloads_of_learning_platforms_are_sorted_by_student() {
             "coxchris: 01.2=coxchris_LATE_1234_5678_ready_loop-1.rs \
              02.1=coxchris_LATE_1234_5679_prediction.rs",
             "doedora:",
-            "doedora_1235_5680_exercises.zip is an archive. Unpack it and grade again",
+            &format!("doedora_1235_5680_exercises.rar {PACKED}"),
             "fayfinn: 01.2=fayfinn_1236_5681_all/ready_loop.rs",
         ]
     );

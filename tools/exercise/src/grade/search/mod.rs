@@ -166,6 +166,9 @@ impl<'a, 'b> Search<'a, 'b> {
                 .any(|it| !matches!(it.form, Form::Rust) && it.is_begun());
         self.others
             .retain(|it| !is_project || self.misfits.contains(it));
+        // A report beside an answer is no reason to look.
+        let has_answer = self.found.iter().any(Answer::is_begun);
+        (self.others).retain(|it| !has_answer || self.candidates.contains(it));
         if !self.others.is_empty() {
             self.others.sort();
             self.notes.push(format!(
@@ -178,11 +181,11 @@ impl<'a, 'b> Search<'a, 'b> {
             self.obstacles
                 .push(format!("not recognized as an answer: {files}"));
         }
-        student.notes = self.notes;
+        student.notes.extend(self.notes);
         student.sources = self.sources;
         student.code = self.code;
-        student.misfit =
-            (self.misfits.first()).map(|it| format!("not recognized as an answer: {it}"));
+        let misfit = (self.misfits.first()).map(|it| format!("not recognized as an answer: {it}"));
+        student.misfit = misfit.or(student.misfit.take());
         for known in self.known {
             let its = self
                 .found
@@ -190,8 +193,8 @@ impl<'a, 'b> Search<'a, 'b> {
             versions::keep(its.collect(), known, student);
         }
         student.notes.dedup();
-        student.obstacles = self.obstacles;
-        student.unread = self.packed;
+        student.obstacles.extend(self.obstacles);
+        student.unread = student.unread.take().or(self.packed);
     }
 
     /// Whether this text contains an answer, whatever its file is called.
@@ -210,8 +213,8 @@ impl<'a, 'b> Search<'a, 'b> {
         is_in_crate: bool,
     ) {
         if names::archive(name).is_some() {
-            if !names::is_unpacked(path) {
-                self.obstacle(path, "is an archive. Unpack it and grade again");
+            if names::is_packed(path) {
+                self.obstacle(path, names::PACKED);
                 self.packed = self.packed.take().or(self.obstacles.last().cloned());
             }
             return;

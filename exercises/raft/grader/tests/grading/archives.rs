@@ -1,0 +1,220 @@
+//! The grader unpacks a download and the students' archives itself.
+
+use std::fs;
+use std::io::{Cursor, Write as _};
+use std::process::Command;
+
+use flate2::Compression;
+use flate2::write::GzEncoder;
+use harness::needs;
+use tar::{EntryType, Header};
+use zip::ZipWriter;
+use zip::write::SimpleFileOptions;
+
+use super::{PYTHON, QUITS, Teacher};
+
+const MIB: u64 = 1 << 20;
+
+pub(super) fn zip(files: &[(impl AsRef<str>, impl AsRef<[u8]>)]) -> Vec<u8> {
+    let mut archive = ZipWriter::new(Cursor::new(Vec::new()));
+    for (name, content) in files {
+        archive
+            .start_file(name.as_ref(), SimpleFileOptions::default())
+            .unwrap();
+        archive.write_all(content.as_ref()).unwrap();
+    }
+    archive.finish().unwrap().into_inner()
+}
+
+fn gzip(bytes: &[u8]) -> Vec<u8> {
+    let mut encoder = GzEncoder::new(Vec::new(), Compression::fast());
+    encoder.write_all(bytes).unwrap();
+    encoder.finish().unwrap()
+}
+
+/// An entry of a compressed tar archive: `text`, and then zeros up to `size`. Entries can be joined.
+fn entry(name: &str, kind: EntryType, text: &str, size: u64) -> Vec<u8> {
+    let mut header = Header::new_gnu();
+    // `set_path` refuses `..`.
+    header.as_old_mut().name[..name.len()].copy_from_slice(name.as_bytes());
+    header.set_entry_type(kind);
+    header.set_size(size);
+    header.set_cksum();
+    let mut start = [header.as_bytes(), text.as_bytes()].concat();
+    start.resize(
+        usize::try_from(512 + (size % MIB).next_multiple_of(512)).unwrap(),
+        0,
+    );
+    let rest = gzip(&vec![0; 1 << 20]).repeat((size / MIB).try_into().unwrap());
+    [gzip(&start), rest].concat()
+}
+
+pub(super) fn tar(name: &str, text: &str) -> Vec<u8> {
+    entry(name, EntryType::Regular, text, text.len() as u64)
+}
+
+#[test]
+fn a_download_is_graded_as_it_is_with_the_archives_in_it_and_mailed_work() {
+    if needs::program("python3").is_none() {
+        return;
+    }
+    let zeros = |name, size| entry(name, EntryType::Regular, "", size);
+    let link = entry("venv/bin/python", EntryType::Symlink, "", 0);
+    let teacher = Teacher::of(&[]);
+    let uploads = [
+        ("zoë_1_11_raft.py", PYTHON.into()),
+        (
+            "b_2_12_work.ZIP",
+            zip(&[("my raft\\raft.py", PYTHON), ("__MACOSX/._raft.py", "")]),
+        ),
+        (
+            "c_3_13_raft.tar-1.gz",
+            [
+                zeros("a/target/big", 300 * MIB),
+                link,
+                tar("./a/raft.py", PYTHON),
+            ]
+            .concat(),
+        ),
+        (
+            "d_4_14_a.zip",
+            zip(&[("b.zip", zip(&[("c.tgz", tar("raft.py", PYTHON))]))]),
+        ),
+        (
+            "e_5_15_a.zip",
+            zip(&[
+                ("a/run.sh", QUITS.into()),
+                ("a.tgz", tar("raft.py", PYTHON)),
+            ]),
+        ),
+    ];
+    teacher.write("all.zip", zip(&uploads));
+    teacher.write("mail/Flo.tar.gz", tar("raft.py", PYTHON));
+    let header = "Student,ID,Section,Raft (9)\nPoints Possible,,,20\n";
+    let rows = "Zoë,1,A,\nB,2,A,\nC,3,A,\nD,4,A,\nE,5,A,\nFlo,6,A,\n";
+    teacher.write("list.csv", [header, rows].concat());
+    fs::create_dir(teacher.path("tmp")).unwrap();
+    let mut grader = Command::new(env!("CARGO_BIN_EXE_raft-grader"));
+    grader.args("grade all.zip raft.1 --seeds=1 --class-list=list.csv --add=mail".split(' '));
+    grader
+        .current_dir(&teacher.0)
+        .env("TMPDIR", teacher.path("tmp"));
+    teacher.expect(grader, 0, &["6 got a mark"]);
+    let upload = [header, &rows.replace('\n', "20\n")].concat();
+    assert_eq!(teacher.read("all-marks/upload.csv"), upload);
+    assert_eq!(fs::read_dir(teacher.path("tmp")).unwrap().count(), 0);
+}
+
+#[test]
+fn without_a_class_list_only_a_platforms_names_make_an_archive_a_class() {
+    let teacher = Teacher::of(&[]);
+    for (names, says) in [
+        (["a_1_11_run.sh", "b_2_12_run.sh"], "Students: 2"),
+        (["my-raft/run.sh", "docs/report.pdf"], "as one submission"),
+    ] {
+        teacher.write("a.zip", zip(&names.map(|it| (it, QUITS))));
+        teacher.expect(teacher.command("a.zip", &[]), 0, &[says, "0/8"]);
+    }
+}
+
+#[test]
+#[cfg(target_os = "linux")]
+fn a_bad_archive_is_refused_for_its_student_alone_with_little_memory_and_time() {
+    let teacher = Teacher::of(&[("zoe/run.sh", QUITS)]);
+    let outside = teacher.path("escaped");
+    let nested = (0..3).fold(zip(&[("run.sh", QUITS)]), |it, _| zip(&[("a.zip", it)]));
+    let mut damaged = zip(&[("run.sh", QUITS)]);
+    damaged[40] ^= 1;
+    let zeros = |name, kind, size| entry(name, kind, "", size);
+    let folders = (0..1000).map(|it| (format!("{it}/{}x", "a/".repeat(60)), ""));
+    let cases = [
+        ("up.zip", zip(&[("../../escaped", "")]), "leads out"),
+        ("back.zip", zip(&[("..\\..\\escaped", "")]), "leads out"),
+        ("root.tgz", tar(outside.to_str().unwrap(), ""), "leads out"),
+        (
+            "link.tgz",
+            zeros("run.sh", EntryType::Symlink, 0),
+            "is a link",
+        ),
+        ("hard.tgz", zeros("run.sh", EntryType::Link, 0), "is a link"),
+        (
+            "big.tgz",
+            zeros("a", EntryType::Regular, 257 * MIB),
+            "256 MiB",
+        ),
+        (
+            "long.tgz",
+            zeros("a", EntryType::GNULongName, 2048 * MIB),
+            "headers are too large",
+        ),
+        (
+            "huge.tgz",
+            zeros("target/a", EntryType::Regular, 8193 * MIB),
+            "8 GiB",
+        ),
+        ("many.zip", zip(&folders.collect::<Vec<_>>()), "50000 files"),
+        (
+            "deep.zip",
+            zip(&[("a/".repeat(64) + "x", "")]),
+            "64 folders deep",
+        ),
+        ("nested.zip", nested, "inside 3 others"),
+        ("damaged.zip", damaged, "run.sh cannot be unpacked"),
+    ];
+    for (name, archive, _) in &cases {
+        teacher.write(&format!("class/{name}"), archive);
+    }
+    let (grader, mut capped) = (teacher.command("class", &[]), Command::new("sh"));
+    capped.args([
+        "-c",
+        "ulimit -d 500000 && ulimit -t 60 && exec \"$@\"",
+        "sh",
+    ]);
+    capped.arg(grader.get_program()).args(grader.get_args());
+    capped
+        .current_dir(&teacher.0)
+        .env("TMPDIR", teacher.path(""));
+    teacher.expect(capped, 1, &["zoe 0/8 0 of 8"]);
+    let scores = teacher.read("scores.csv");
+    for (name, _, why) in cases {
+        let start = format!("{},", name.split('.').next().unwrap());
+        let row = scores.lines().find(|it| it.starts_with(&start));
+        assert!(
+            row.is_some_and(|it| it.contains(",?,") && it.contains(why)),
+            "{name}\n{scores}"
+        );
+    }
+    assert!(!outside.exists());
+}
+
+#[test]
+fn an_upload_that_cannot_be_unpacked_costs_only_its_student_the_mark() {
+    let teacher = Teacher::of(&[]);
+    let long = format!("b_2_12_{}.sh", "x".repeat(300));
+    let names = [
+        "a_1_11_x/../../run.sh",
+        &long,
+        "b_2_13_run.sh",
+        "c_3_14_run.sh",
+    ];
+    teacher.write("all.zip", zip(&names.map(|it| (it, QUITS))));
+    teacher.expect(teacher.command("all.zip", &[]), 1, &["a ?", "b ?", "c 0/8"]);
+}
+
+#[test]
+fn a_folder_that_was_unpacked_from_an_earlier_upload_is_not_graded() {
+    if needs::program("python3").is_none() {
+        return;
+    }
+    let teacher = Teacher::of(&[
+        ("anna_1_11_work/raft.py", PYTHON),
+        ("Ben_2_assignsubmission_file/work/raft.py", PYTHON),
+        ("chris/work/raft.py", PYTHON),
+    ]);
+    for name in ["anna_1_11_", "Ben_2_assignsubmission_file/", "chris/"] {
+        teacher.write(&format!("class/{name}work.tar.gz"), tar("run.sh", QUITS));
+    }
+    // Outside a platform's upload, the folder may be the student's own.
+    let says = ["anna 0/8", "Ben 0/8", "chris 8/8", "unpacked anew"];
+    teacher.expect(teacher.command("class", &[]), 0, &says);
+}

@@ -1,0 +1,131 @@
+//! Grading again, after an extension or with the wrong files, undoes none of the teacher's work.
+
+use super::archives::zip;
+use super::{QUITS, Teacher};
+
+/// Each platform's list, with `@` for the marks of Anna, Ben and Cy, and the name of an upload.
+const PLATFORMS: [(&str, &str); 3] = [
+    (
+        "Student,ID,Section,Raft (9)\nPoints Possible,,,20\nAnna,1,A,@\nBen,2,A,@\nCy,3,A,@\n",
+        "NAME_ID_50_run.sh",
+    ),
+    (
+        "Identifier,Full name,Grade,Maximum grade,Last modified (grade)\n\
+         P 1,Anna,@,20,-\nP 2,Ben,@,20,-\nP 3,Cy,@,20,-\n",
+        "NAME_ID_assignsubmission_file/run.sh",
+    ),
+    (
+        "Last Name,First Name,Username,Raft [Total Pts: 20 Score] |9\n,Anna,1,@\n,Ben,2,@\n,Cy,3,@\n",
+        "Raft_ID_attempt_2026-12-01-09-00-00_run.sh",
+    ),
+];
+
+fn uploads(pattern: &str) -> [(String, &'static str); 3] {
+    [("Anna", "1"), ("Ben", "2"), ("Cy", "3")]
+        .map(|(name, id)| (pattern.replace("NAME", name).replace("ID", id), QUITS))
+}
+
+fn with(list: &str, marks: [&str; 3]) -> String {
+    (marks.iter()).fold(list.to_owned(), |all, it| all.replacen('@', it, 1))
+}
+
+#[test]
+fn a_mark_in_the_list_changes_only_with_replace() {
+    for (list, pattern) in PLATFORMS {
+        let teacher = Teacher::of(&[]);
+        teacher.write("a.zip", zip(&uploads(pattern)));
+        let expect = |marks, option: &[&str], code, says: &[&str], after| {
+            teacher.write("list.csv", with(list, marks));
+            let options = [&["--class-list=list.csv"], option].concat();
+            teacher.expect(teacher.command("a.zip", &options), code, says);
+            let after = with(list, after);
+            // Canvas gets only the rows that change.
+            let rows = after
+                .split_inclusive('\n')
+                .filter(|it| !it.contains("A,14") && !it.contains("A,0.00"));
+            assert_eq!(teacher.read("upload.csv"), rows.collect::<String>());
+            let pages = super::files(&teacher.path("feedback")).into_values();
+            let has_points = |it: &Vec<u8>| String::from_utf8_lossy(it).contains("0 of 20 points");
+            assert_eq!(
+                pages.filter(has_points).count(),
+                if code == 0 { 3 } else { 2 }
+            );
+        };
+        let (marked, says) = (["14", "0.00", ""], ["1 KEPT", "has 14, graded 0"]);
+        expect(marked, &[], 1, &says, ["14", "0.00", "0"]);
+        expect(
+            marked,
+            &["--replace"],
+            0,
+            &["14 with 0"],
+            ["0", "0.00", "0"],
+        );
+        expect(["0.00", "", ""], &[], 0, &[], ["0.00", "0", "0"]);
+    }
+}
+
+#[test]
+fn blackboards_mark_for_an_earlier_attempt_is_a_mark() {
+    let (list, pattern) = PLATFORMS[2];
+    let teacher = Teacher::of(&[]);
+    teacher.write("a.zip", zip(&uploads(pattern)));
+    let cells = [
+        "Needs Grading(5.00)",
+        "Needs Grading(0.00)",
+        "Needs Grading",
+    ];
+    teacher.write("list.csv", with(list, cells));
+    let grader = teacher.command("a.zip", &["--class-list=list.csv"]);
+    teacher.expect(grader, 1, &["1 KEPT", "has 5.00, graded 0"]);
+    assert_eq!(teacher.read("upload.csv"), with(list, [cells[0], "0", "0"]));
+}
+
+#[test]
+fn moodles_download_must_have_the_worksheets_name_and_new_zeros_are_named() {
+    let (list, pattern) = PLATFORMS[1];
+    let zeros = "by hand for: P 2 Ben; P 3 Cy";
+    for (download, worksheet, code, says) in [
+        ("CS-Raft-1-4711 (1)", "Grades-CS-Raft-1--4711-2", 0, zeros),
+        ("CS-Raft 2-4712", "list-2", 0, zeros),
+        (
+            "CS-Raft 2-4712",
+            "Grades-CS-Raft 1-4711(1)",
+            1,
+            "another assignment",
+        ),
+    ] {
+        let teacher = Teacher::of(&[]);
+        let [download, worksheet] = [format!("{download}.zip"), format!("{worksheet}.csv")];
+        teacher.write(&download, zip(&uploads(pattern)));
+        teacher.write(&worksheet, with(list, ["0.00", "", ""]));
+        teacher.expect(
+            teacher.command(&download, &["--class-list", &worksheet]),
+            code,
+            &[says],
+        );
+    }
+}
+
+#[test]
+fn a_folder_that_has_gained_uploads_is_refused() {
+    for (list, pattern) in PLATFORMS {
+        let teacher = Teacher::of(&[]);
+        teacher.write("list.csv", with(list, [""; 3]));
+        let expect = |folder: &str, file: &str, code, says: &[&str]| {
+            teacher.write(&format!("{folder}/{file}"), QUITS);
+            teacher.expect(
+                teacher.command(folder, &["--class-list=list.csv"]),
+                code,
+                says,
+            );
+        };
+        let [(anna, _), (ben, _), _] = uploads(pattern);
+        expect("class", &anna, 0, &["1 got a mark"]);
+        expect("class", "Cy/run.sh", 0, &["2 got a mark"]);
+        let again = anna.replace("run", "run-1");
+        for _ in 0..2 {
+            expect("class", &again, 1, &["has gained", "new download"]);
+        }
+        expect("fresh", &ben, 0, &["1 got a mark"]);
+    }
+}
