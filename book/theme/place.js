@@ -82,14 +82,13 @@
     }
 
     const unread = () => document.querySelector("main").getBoundingClientRect().bottom - innerHeight;
-    const isFarFromEnd = () => unread() > JUMP * innerHeight;
-    /** Says that a key sent the reader to the end, and that they have not gone back to read. */
+    /** After a key has skipped to the end, this says how far from it the reader must go back. */
     const SKIPPED = `skipped:${location.pathname}`;
     /** When the browser began to scroll there, or to restore that position. */
     let skippedAt = Infinity;
 
     function noteEnd() {
-        if (isFarFromEnd() && performance.now() - skippedAt > SKIP_TIME) {
+        if (unread() > sessionStorage.getItem(SKIPPED) && performance.now() - skippedAt > SKIP_TIME) {
             sessionStorage.removeItem(SKIPPED);
         } else if (unread() <= 0 && !(SKIPPED in sessionStorage)) {
             localStorage.setItem(keyOf(here), "yes");
@@ -98,9 +97,9 @@
     }
 
     function goToEnd() {
-        if (isFarFromEnd()) {
+        if (unread() > JUMP * innerHeight) {
             skippedAt = performance.now();
-            sessionStorage.setItem(SKIPPED, "yes");
+            sessionStorage.setItem(SKIPPED, Math.min(JUMP * innerHeight, unread() - innerHeight));
         }
         // The first frames of the jump would pass for reading.
         endStretch();

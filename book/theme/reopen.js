@@ -34,7 +34,7 @@
             await Promise.all([document.fonts.ready, ...stories.map((it) => it.show())]);
             // listings.js sets a whole program once it has unfolded.
             await new Promise(requestAnimationFrame);
-            if (window.readerMoves === 0) {
+            if (!window.hasScrolled) {
                 scrollBy(0, main.children[last.at].getBoundingClientRect().top - last.top);
             }
         }
@@ -48,7 +48,12 @@
         stamp();
     });
     addEventListener("pagehide", noteOpened);
-    // A link to a section leaves the entry too, and by "hashchange" the page has scrolled.
+    // A link to a section and "Back" leave the entry too, and by "hashchange" the page has scrolled.
+    let timer;
+    addEventListener("scroll", () => {
+        clearTimeout(timer);
+        timer = setTimeout(noteOpened, 200);
+    });
     addEventListener("click", ({ target }) => target.closest?.("a") && noteOpened(), { capture: true });
     reopen().catch(() => {});
 })();

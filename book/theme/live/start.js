@@ -114,10 +114,13 @@
 
     /** Opens a story, and keeps it in view while the page loads, unless the reader moves on. */
     async function landOn(show) {
-        const before = window.readerMoves;
+        let hasMoved = false;
+        for (const type of ["wheel", "pointerdown", "keydown"]) {
+            addEventListener(type, () => { hasMoved = true; }, { once: true, capture: true });
+        }
         const runner = await show();
         const land = () => {
-            if (runner && window.readerMoves === before) {
+            if (runner && !hasMoved) {
                 runner.reveal();
                 runner.runButton.focus({ preventScroll: true });
             }
