@@ -28,7 +28,12 @@ const MAX_SEEN: u64 = 1_000_000;
 
 /// Whether this is the name of a ZIP or tar archive. A browser numbers a copy as `a.tar (1).gz`.
 pub(crate) fn is_supported(path: impl AsRef<Path>) -> bool {
-    is_zip(&path) || ["tar", "tgz", "gz"].iter().any(|it| ends_in(&path, it))
+    let name = path.as_ref().file_name().unwrap_or_default();
+    let is_tar = name.to_string_lossy().to_lowercase().contains(".tar");
+    is_zip(&path)
+        || ends_in(&path, "tar")
+        || ends_in(&path, "tgz")
+        || is_tar && ends_in(&path, "gz")
 }
 
 pub(crate) fn is_zip(path: impl AsRef<Path>) -> bool {

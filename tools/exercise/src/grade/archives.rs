@@ -9,6 +9,7 @@ use tempfile::TempDir;
 use walkdir::{DirEntry, WalkDir};
 
 use super::handed_in::{Entry, Student};
+use super::names::Platform;
 use super::search::MAX_ENTRIES;
 use super::{GradeOptions, crate_search, names, project};
 use crate::failure::Failure;
@@ -82,16 +83,32 @@ fn beside(archive: &Path) -> PathBuf {
 
 /// If the student has archives, replaces their files with a copy in which those are unpacked.
 ///
-/// Platforms make no folder beside an archive, so in a teacher's folder, such a folder may have an
-/// earlier upload. It is left out, and the result says whether there was one.
-pub(super) fn open(student: &mut Student<'_>, is_download: bool) -> Result<bool, Failure> {
+/// In a class's folder, a folder beside an upload was probably unpacked by the teacher, perhaps from
+/// an earlier upload. It is left out.
+pub(super) fn open(student: &mut Student<'_>, is_download: bool) -> Result<(), Failure> {
     let archives: Vec<_> = student.entries.iter().flat_map(find).collect();
     if archives.is_empty() {
-        return Ok(false);
+        return Ok(());
     }
-    let mut stale: Vec<_> = archives.iter().map(|it| beside(it)).collect();
+    let is_upload = |archive: &&PathBuf| {
+        let is_in = |it: &Entry| {
+            student.platform == Some(Platform::Moodle) && archive.parent() == Some(&it.path)
+        };
+        (student.entries.iter()).any(|it| it.path == **archive || is_in(it))
+    };
+    let mut stale: Vec<_> = archives
+        .iter()
+        .filter(is_upload)
+        .map(|it| beside(it))
+        .collect();
     stale.retain(|it| !is_download && student.platform.is_some() && it.is_dir());
     student.entries.retain(|it| !stale.contains(&it.path));
+    student.notes.extend(stale.iter().map(|it| {
+        let name = it.file_name().unwrap_or_default().display();
+        format!(
+            "graded the archive, not the folder {name}. If that should count, move the archive out"
+        )
+    }));
     let place = temporary()?;
     for entry in &mut student.entries {
         let to = (place.path()).join(entry.path.file_name().unwrap_or_default());
@@ -104,30 +121,27 @@ pub(super) fn open(student: &mut Student<'_>, is_download: bool) -> Result<bool,
     let mut todo: Vec<_> = (student.entries.iter().flat_map(find).map(|it| (it, 1))).collect();
     while let Some((archive, depth)) = todo.pop() {
         let name = archive.strip_prefix(&place).unwrap_or(&archive).display();
-        match unpack_one(&archive, depth, &mut budget) {
+        let note = match unpack_one(&archive, depth, &mut budget) {
             Ok((folder, link)) => {
                 let folder = Entry::at(true, folder);
                 todo.extend(find(&folder).map(|it| (it, depth + 1)));
                 add(student, &archive, folder.path);
-                // Python's virtual environments have links, and the engine runs without them.
-                let note = link.map(|it| format!("in {name}, {it}, so it was left out"));
-                student.obstacles.extend(note.clone());
-                student.misfit = student.misfit.take().or(note);
+                link.map(|it| format!("in {name}, {it}, so it was left out"))
             }
-            Err(Error::Refused(why)) => {
-                let note = format!("{name} was not unpacked, because {why}. Ask for it again");
-                student.notes.push(note.clone());
-                student.obstacles.insert(0, note.clone());
-                student.unread = Some(note);
-            }
+            Err(Error::Refused(why)) => Some(format!(
+                "{name} was not unpacked, because {why}. Ask for it again"
+            )),
             Err(Error::Fatal(failure)) => return Err(failure),
-        }
+        };
+        student.notes.extend(note.clone());
+        student.obstacles.extend(note.clone());
+        student.unread = student.unread.take().or(note);
     }
     student.unpacked = Some(place);
-    Ok(!stale.is_empty())
+    Ok(())
 }
 
-/// Returns the new folder, and the note on the first link.
+/// Returns the new folder, and the note on the first link that the answer may need.
 fn unpack_one(
     archive: &Path,
     depth: usize,
@@ -137,11 +151,17 @@ fn unpack_one(
         return Err(Error::Refused(format!("it is inside {MAX_DEPTH} others")));
     }
     let scratch = temporary().map_err(Error::Fatal)?;
-    let mut faults = budget.unpack(archive, scratch.path())?.into_iter();
-    let link = faults.as_slice().first().map(|it| it.why.clone());
-    if let Some(fault) = faults.find(|it| !it.is_link) {
-        return Err(Error::Refused(fault.why));
+    let mut faults = budget.unpack(archive, scratch.path())?;
+    if let Some(fault) = faults.iter().find(|it| !it.is_link) {
+        return Err(Error::Refused(fault.why.clone()));
     }
+    // These links lead to programs. If a script misses one, the shell says so.
+    faults.retain(|it| {
+        let path = Path::new(it.name.trim_start_matches("./"));
+        let is_environment = |it: &Path| scratch.path().join(it).join("pyvenv.cfg").exists();
+        !names::has_hidden_part(path) && !path.ancestors().any(is_environment)
+    });
+    let link = faults.into_iter().next().map(|it| it.why);
     if fs::read_dir(&scratch).is_ok_and(|mut it| it.next().is_none()) {
         return Err(Error::Refused(link.unwrap_or("it has no files".into())));
     }

@@ -10,19 +10,19 @@ use super::names::{self, Platform};
 
 /// Moodle names a download `COURSE-ASSIGNMENT-ID.zip`, and a worksheet the same with a word in
 /// front. Fails if both files have such a name, but not the same id.
-pub(super) fn check_names(list: &ClassList, path: &Path, download: &Path) -> Result<(), String> {
-    let stem = |it: &Path| it.file_stem().unwrap_or_default().display().to_string();
-    // A browser appends ` (1)` or `-1` to the name of a second download.
-    let id = |name: &str| {
-        let name =
-            (name.strip_suffix(')').and_then(|it| it.rsplit_once('('))).map_or(name, |it| it.0);
-        let numbers = name.trim_end().rsplit('-').take(2);
-        numbers.map_while(|it| it.parse::<u64>().ok()).max()
+pub(super) fn check_names(worksheet: &Path, download: &Path) -> Result<(), String> {
+    let id = |path: &Path, parts: usize| {
+        let name = path.file_stem()?.to_str()?.trim_end_matches(')');
+        // A second copy ends in ` (1)`, `-1` or ` 1`.
+        let bare = name
+            .strip_suffix(char::is_numeric)
+            .and_then(|it| it.strip_suffix(['(', '-', ' ']));
+        let (start, id) = bare.unwrap_or(name).trim_end().rsplit_once('-')?;
+        id.parse::<u64>()
+            .ok()
+            .filter(|_| start.split('-').count() >= parts)
     };
-    let (own, other) = (stem(path), stem(download));
-    let is_of_course = |(course, _)| own.contains(&format!("-{course}-"));
-    let is_named = list.is_moodle() && other.split_once('-').is_some_and(is_of_course);
-    if is_named && id(&own).zip(id(&other)).is_some_and(|it| it.0 != it.1) {
+    if (id(worksheet, 3).zip(id(download, 2))).is_some_and(|it| it.0 != it.1) {
         return Err(format!(
             "is named after another assignment than {}. Download both again from the same \
              assignment, and keep their names",
@@ -64,10 +64,11 @@ pub(super) fn match_rows(
         it.row.take_if(|_| is_of_groups);
         it.is_draft = it.row.is_some_and(|row| list.is_unsubmitted(row));
     }
-    // Work that came by mail takes the place of a draft.
-    let handed_in = students.iter().filter(|it| it.has_handed_in());
-    let rows: BTreeSet<_> = handed_in.filter_map(|it| it.row).collect();
-    students.retain(|it| !it.is_draft || it.row.is_none_or(|row| !rows.contains(&row)));
+    let mail = students
+        .iter()
+        .filter(|it| it.platform.is_none() && it.has_handed_in());
+    let rows: BTreeSet<_> = mail.filter_map(|it| it.row).collect();
+    students.retain(|it| !(it.row.is_some_and(|row| rows.contains(&row)) && it.yields_to_mail()));
     // Moodle gives each student without a group a copy of the same files, whoever wrote them.
     students.retain(|it| it.platform.is_none() || !names::is_copy(&it.name, groups::DEFAULT));
     let rows: BTreeSet<_> = students.iter().filter_map(|it| it.row).collect();

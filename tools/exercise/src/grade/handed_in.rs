@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 
 use catalogue::FOLDER;
 use tempfile::TempDir;
+use walkdir::DirEntry;
 
 use super::archives::Download;
 use super::class_list::ClassList;
@@ -14,7 +15,7 @@ use super::known::Known;
 use super::names::{Platform, Sender};
 use super::search::{Answer, Place, Search};
 use super::versions::Version;
-use super::{GradeOptions, copies, engines, names, results, students};
+use super::{GradeOptions, copies, crate_search, engines, names, results, students};
 use crate::failure::Failure;
 
 /// A student's submission.
@@ -97,6 +98,16 @@ impl<'a> Student<'a> {
     pub(super) fn has_handed_in(&self) -> bool {
         let is_empty = |it: &Entry| it.path.read_dir().is_ok_and(|mut it| it.next().is_none());
         !self.is_draft && !self.entries.iter().all(is_empty)
+    }
+
+    /// Whether this is a draft, or an upload with nothing but documents and packed archives.
+    pub(super) fn yields_to_mail(&self) -> bool {
+        let mut files = self.entries.iter().flat_map(crate_search::walk);
+        let is_no_code = |it: DirEntry| {
+            let name = names::plain(&it.file_name().to_string_lossy());
+            it.file_type().is_dir() || names::is_document(&name) && names::code(&name).is_none()
+        };
+        self.platform.is_some() && (self.is_draft || files.all(is_no_code))
     }
 
     /// The attempt that a file belongs to.

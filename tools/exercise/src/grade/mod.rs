@@ -241,8 +241,8 @@ fn read<'a>(
         eprintln!("To grade the banks, name them: cargo exercise grade FOLDER bank");
     }
     Err(Failure::Failed(format!(
-        "found no answers in {}. It must be one submission, or contain a folder for each student, \
-         with their files anywhere inside",
+        "found no answers in {}, and an unchanged starter is none. It must be a platform's download, \
+         or have a folder for each student. If it is one submission, add --single",
         options.submissions.display()
     )))
 }

@@ -85,7 +85,9 @@ pub(super) fn prepare(all: &mut Submissions<'_>, options: &GradeOptions) -> Resu
                  have needs --groups",
                 list.key()
             ),
-            Some(_) if is_shared() => "shares its row with another submission. Keep only one",
+            Some(_) if is_shared() => {
+                "shares its row with another submission, such as work that you added. Keep only one"
+            }
             Some(_) => continue,
         };
         all.problems.push(format!("{} {what}", student.id));
@@ -184,8 +186,8 @@ pub(super) fn grade_class<'a>(
     }
     let is_open = !all.problems.is_empty() || scores.students.iter().any(|it| it.not_graded > 0);
     if is_open && all.download.is_some() {
-        let line = "To change or remove a student's files, unpack the download into a new folder, \
-                    and grade that folder.";
+        let line = "If an upload has no code that the grader can read, give that student's work to \
+                    --add. For other changes, unpack the download into a new folder, and grade that.";
         upload.report.push(line.to_owned());
     }
     say!("");
@@ -236,7 +238,9 @@ fn hand_back(
         // The page must not contradict the gradebook.
         (Some(list), Mark::Share(share, _)) => {
             let mut rows = members.iter().filter_map(|it| it.row);
-            (!rows.any(|it| list.keeps_mark(it, share))).then(|| list.points(share))
+            let has_mark =
+                !members[0].is_of_default_group() && !rows.any(|it| list.keeps_mark(it, share));
+            has_mark.then(|| list.points(share))
         }
         (_, Mark::Draft) => Some("No mark, because this is only a draft".to_owned()),
         _ => None,

@@ -14,7 +14,7 @@ use crate::{progress, unpack};
 /// The record of a folder's first grading: its path if the record is elsewhere, then its uploads.
 pub(super) const RECORD: &str = "graded-uploads.txt";
 
-/// Fails if the folder has gained uploads since it was first graded.
+/// Fails if there is a class list, and the folder has gained uploads since it was first graded.
 pub(super) fn check(students: &[Student<'_>], options: &GradeOptions) -> Result<(), Failure> {
     let (class, uploads) = (&options.submissions, uploads(students)?);
     let record = options.out.as_ref().unwrap_or(class).join(RECORD);
@@ -25,6 +25,7 @@ pub(super) fn check(students: &[Student<'_>], options: &GradeOptions) -> Result<
     match uploads.iter().find(|it| !before.contains(&***it)) {
         None => Ok(()),
         Some(_) if before.is_empty() => progress::write(&record, first + &uploads.join("\n")),
+        Some(_) if options.class_list.is_none() => Ok(()),
         Some(new) => Err(Failure::Failed(format!(
             "{} has gained {new} since it was graded, so it may also have uploads that students \
              have replaced. Pass the new download's ZIP archive instead of the folder. If you added \

@@ -46,13 +46,17 @@ pub(super) fn find(
         }
     }
     let mut students: Vec<_> = class.students.into_values().collect();
+    if download.is_none() && !is_single {
+        reuse::check(&students, options)?;
+    }
+    for student in &mut students {
+        archives::open(student, download.is_some())?;
+    }
     let mut worksheet = Vec::new();
     if let Some((list, path)) = class.list.zip(options.class_list.as_ref()) {
         let failed = |why| Failure::Failed(format!("{} {why}", path.display()));
-        if download.is_some() {
-            download::check_names(list, path, &options.submissions).map_err(failed)?;
-        } else if !is_single {
-            reuse::check(&students, options)?;
+        if download.is_some() && list.is_moodle() {
+            download::check_names(path, &options.submissions).map_err(failed)?;
         }
         worksheet = download::match_rows(list, &mut students).map_err(failed)?;
     }
@@ -71,13 +75,6 @@ pub(super) fn find(
         (class.problems).extend(download::unknown_partners(list, &students));
     }
     tell_apart(&mut students);
-    let mut has_stale = false;
-    for student in &mut students {
-        has_stale |= archives::open(student, download.is_some())?;
-    }
-    let note = "Archives were unpacked anew, and the folders with their names were not graded. To \
-                grade such a folder, move its archive out";
-    class.notes.extend(has_stale.then(|| note.to_owned()));
     Ok(Submissions {
         students,
         notes: class.notes,

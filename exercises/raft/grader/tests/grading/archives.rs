@@ -59,7 +59,6 @@ fn a_download_is_graded_as_it_is_with_the_archives_in_it_and_mailed_work() {
         return;
     }
     let zeros = |name, size| entry(name, EntryType::Regular, "", size);
-    let link = entry("venv/bin/python", EntryType::Symlink, "", 0);
     let teacher = Teacher::of(&[]);
     let uploads = [
         ("zoë_1_11_raft.py", PYTHON.into()),
@@ -69,12 +68,7 @@ fn a_download_is_graded_as_it_is_with_the_archives_in_it_and_mailed_work() {
         ),
         (
             "c_3_13_raft.tar-1.gz",
-            [
-                zeros("a/target/big", 300 * MIB),
-                link,
-                tar("./a/raft.py", PYTHON),
-            ]
-            .concat(),
+            [zeros("a/target/big", 300 * MIB), tar("./a/raft.py", PYTHON)].concat(),
         ),
         (
             "d_4_14_a.zip",
@@ -210,11 +204,73 @@ fn a_folder_that_was_unpacked_from_an_earlier_upload_is_not_graded() {
         ("anna_1_11_work/raft.py", PYTHON),
         ("Ben_2_assignsubmission_file/work/raft.py", PYTHON),
         ("chris/work/raft.py", PYTHON),
+        ("dora_4_14_all/work/raft.py", PYTHON),
     ]);
-    for name in ["anna_1_11_", "Ben_2_assignsubmission_file/", "chris/"] {
+    for name in [
+        "anna_1_11_",
+        "Ben_2_assignsubmission_file/",
+        "chris/",
+        "dora_4_14_all/",
+    ] {
         teacher.write(&format!("class/{name}work.tar.gz"), tar("run.sh", QUITS));
     }
-    // Outside a platform's upload, the folder may be the student's own.
-    let says = ["anna 0/8", "Ben 0/8", "chris 8/8", "unpacked anew"];
+    // Where the archive is not the upload itself, the folder may be the student's own.
+    let says = [
+        "anna 0/8",
+        "Ben 0/8",
+        "chris 8/8",
+        "dora 8/8",
+        "Ben: graded the archive, not the folder work",
+    ];
     teacher.expect(teacher.command("class", &[]), 0, &says);
+}
+
+#[test]
+fn a_link_leaves_failures_open_unless_it_leads_to_a_tool() {
+    let teacher = Teacher::of(&[]);
+    for (name, link) in [
+        ("anna", "log.py"),
+        ("ben", "./env/bin/python"),
+        ("cy", "node_modules/.bin/tsc"),
+    ] {
+        let link = entry(link, EntryType::Symlink, "", 0);
+        let archive = [tar("run.sh", QUITS), tar("env/pyvenv.cfg", ""), link].concat();
+        teacher.write(&format!("class/{name}.tgz"), archive);
+    }
+    let says = ["anna ?", "log.py is a link", "ben 0/8", "cy 0/8"];
+    teacher.expect(teacher.command("class", &[]), 1, &says);
+}
+
+#[test]
+fn added_work_takes_the_place_only_of_an_upload_without_code() {
+    let teacher = Teacher::of(&[]);
+    teacher.write("mail/Anna/run.sh", QUITS);
+    teacher.write(
+        "list.csv",
+        "Student,ID,Section,Raft (9)\nPoints Possible,,,20\nAnna,1,A,\n",
+    );
+    for (upload, code, says) in [
+        ("a.7z", 0, "1 got a mark"),
+        ("damaged.zip", 0, "1 got a mark"),
+        ("run.sh", 1, "shares its row"),
+        ("raft.txt", 1, "shares its row"),
+    ] {
+        let uploads = [upload, "report.pdf"].map(|it| (format!("anna_1_11_{it}"), QUITS));
+        teacher.write("all.zip", zip(&uploads));
+        let grader = teacher.command("all.zip", &["--class-list=list.csv", "--add=mail"]);
+        teacher.expect(grader, code, &[says]);
+    }
+}
+
+#[test]
+fn added_work_counts_for_a_moodle_group_whose_upload_is_unreadable() {
+    let teacher = Teacher::of(&[
+        ("Red_7_assignsubmission_file/a.zip", "PK"),
+        ("Anna/run.sh", QUITS),
+    ]);
+    let list = "Identifier,Full name,Status,Group,Grade,Maximum grade,Last modified (grade)\n\
+                P 1,Anna,Submitted for grading,Red,,20,-\nP 2,Ben,Submitted for grading,Red,,20,-\n";
+    teacher.write("list.csv", list);
+    let grader = teacher.command("class", &["--class-list=list.csv"]);
+    teacher.expect(grader, 0, &["2 got a mark"]);
 }

@@ -37,7 +37,7 @@ fn code_that_may_need_a_newer_python_replaces_no_mark() {
     fs::write(teacher.path("list.csv"), list).unwrap();
     let version = printed("python3", &["--version"]);
     let says = [
-        "3 NO MARK, not graded: Anna 1; Ben 2; Emil 5",
+        "3 NO MARK, not graded: Anna 1 (has 17); Ben 2; Emil 5",
         "2 got a mark",
         &format!("Run with: {version}"),
     ];

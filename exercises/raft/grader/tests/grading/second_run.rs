@@ -88,6 +88,12 @@ fn moodles_download_must_have_the_worksheets_name_and_new_zeros_are_named() {
         ("CS-Raft-1-4711 (1)", "Grades-CS-Raft-1--4711-2", 0, zeros),
         ("CS-Raft 2-4712", "list-2", 0, zeros),
         (
+            "CS1-Raft-2027-45 2",
+            "Grades-CS2-Raft-2027-46",
+            1,
+            "another assignment",
+        ),
+        (
             "CS-Raft 2-4712",
             "Grades-CS-Raft 1-4711(1)",
             1,
@@ -127,5 +133,7 @@ fn a_folder_that_has_gained_uploads_is_refused() {
             expect("class", &again, 1, &["has gained", "new download"]);
         }
         expect("fresh", &ben, 0, &["1 got a mark"]);
+        teacher.expect(teacher.command("class", &[]), 0, &[]);
+        expect("class", &ben, 1, &["has gained"]);
     }
 }

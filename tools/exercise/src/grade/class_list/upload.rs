@@ -47,12 +47,14 @@ const KEPT: &str = "KEPT, the list already has another mark. Change those that a
 const ZERO: &str = "Moodle 5.3 does not import a 0, so enter it by hand for";
 const UNSUBMITTED: &str = "has files, but they or a partner have not submitted. If that has changed, \
                            download both again";
+const IN_DOUBT: &str = "those with files differ in their status. Download both again, in English";
+const PARTNER: &str =
+    "no files of their own (in a group assignment, Canvas gives them the group's mark)";
 const UNGROUPED: &str = "in Moodle's default group, whose files do not say who wrote them. Ask, and \
                          enter the marks by hand";
 
 impl ClassList {
-    /// The mark in this row, unless it has none or that for this `share` of the points.
-    fn other_mark(&self, row: usize, share: f64) -> Option<&str> {
+    fn old_mark(&self, row: usize) -> Option<&str> {
         let cell = self.sheet.rows[row].cell(self.assignment.column);
         // Blackboard puts the mark for an earlier attempt after the status, in brackets.
         let old = match self.layout.platform {
@@ -60,8 +62,13 @@ impl ClassList {
             Platform::Blackboard => cell.trim_end_matches(')').rsplit('(').next()?,
             _ => cell,
         };
-        let is_equal = layout::points(old) == layout::points(&self.spelled(share));
-        (old.contains(char::is_alphanumeric) && !is_equal).then_some(old)
+        old.contains(char::is_alphanumeric).then_some(old)
+    }
+
+    /// The mark in this row, unless it is that for this `share` of the points.
+    fn other_mark(&self, row: usize, share: f64) -> Option<&str> {
+        let new = layout::points(&self.spelled(share));
+        self.old_mark(row).filter(|it| layout::points(it) != new)
     }
 
     /// Whether this row keeps another mark than that for this `share` of the points.
@@ -76,7 +83,7 @@ impl ClassList {
         let locked = self.locked();
         let (mut cells, mut marked, mut others) = (BTreeMap::new(), 0, 0);
         let [mut changes, mut left, mut unchanged] = [const { BTreeMap::<_, Vec<_>>::new() }; 3];
-        let mut kept = Vec::new();
+        let (mut kept, mut had) = (Vec::new(), 0);
         for (at, row, _) in self.students() {
             let who = row.cells[..row.cells.len().min(self.layout.id.max(1) + 1)].join(" ");
             let (old, is_submitted) = (row.cell(column), submitted.contains(&at));
@@ -85,10 +92,7 @@ impl ClassList {
             others += usize::from(has_work && !is_submitted);
             let (lines, why) = match mark {
                 _ if self.is_excused(at) => (&mut unchanged, "excused"),
-                _ if is_in_doubt && is_submitted => (
-                    &mut left,
-                    "those with files differ in their status. Download both again, in English",
-                ),
+                _ if is_in_doubt && is_submitted => (&mut left, IN_DOUBT),
                 Some((_, Mark::NotGraded)) => (&mut left, "not graded"),
                 Some((source, Mark::Share(share, summary)))
                     if *source != Source::Partner || !is_submitted =>
@@ -103,7 +107,7 @@ impl ClassList {
                         lines.push(format!("{who}{detail}"));
                     };
                     if is_submitted && *source == Source::Mail {
-                        note("Graded a folder that you made, not the submission", "");
+                        note("Graded the work that you added, not the submission", "");
                     }
                     if let Some(old) = other {
                         note("Replaced an earlier mark", &format!(", {old} with {new}"));
@@ -113,6 +117,7 @@ impl ClassList {
                     if is_new && new == "0" && self.is_moodle() {
                         note(ZERO, "");
                     }
+                    had += usize::from(!is_new);
                     cells.extend(is_new.then_some(((at, column), new)));
                     match self.layout.comments.map(|it| (it, row.cell(it))) {
                         Some((place, it)) if it.is_empty() || is_our_comment(it) => {
@@ -134,14 +139,14 @@ impl ClassList {
                     &mut left,
                     "submitted, but their files are not in the folder",
                 ),
-                _ if self.layout.platform == Platform::Canvas => (
-                    &mut unchanged,
-                    "no files of their own (in a group assignment, Canvas gives them the group's mark)",
-                ),
+                _ if self.layout.platform == Platform::Canvas => (&mut unchanged, PARTNER),
                 _ if self.status(at) == Status::Unknown => (&mut unchanged, "no files"),
                 _ => (&mut unchanged, "not handed in"),
             };
-            lines.entry(why).or_default().push(who);
+            let has = self
+                .old_mark(at)
+                .map_or_default(|it| format!(" (has {it})"));
+            lines.entry(why).or_default().push(who + &has);
         }
         let mut report = Vec::new();
         if self.is_moodle() && self.layout.comments.is_none() {
@@ -153,6 +158,7 @@ impl ClassList {
         report.push(format!(
             "{marked} got a mark in \"{name}\", out of {maximum} points."
         ));
+        report.extend((had > 0).then(|| format!("{had} of them already had that mark.")));
         if !kept.is_empty() {
             report.push(format!("{} {KEPT}: {}", kept.len(), kept.join("; ")));
         }

@@ -145,9 +145,13 @@ pub(super) fn of_worksheet(
         }
         let mail = group.mail(students);
         let is_draft = (teams[&*group.label].iter()).any(|row| list.is_unsubmitted(*row));
-        if let Some(draft) = upload.filter(|_| is_draft && !mail.is_empty()) {
-            group.own.remove(&draft);
-            students[draft] = Student::default();
+        match upload.filter(|_| !mail.is_empty()) {
+            Some(draft) if is_draft => {
+                group.own.remove(&draft);
+                students[draft] = Student::default();
+            }
+            Some(it) if students[it].yields_to_mail() => students[it].entries.clear(),
+            _ => {}
         }
         let lacks_copy = (group.members.difference(&group.own)).any(|it| !mail.contains(it));
         // A copy's mark must not reach a member who has not submitted, or who may be a stranger.

@@ -184,8 +184,8 @@ impl<'a, 'b> Search<'a, 'b> {
         student.notes.extend(self.notes);
         student.sources = self.sources;
         student.code = self.code;
-        let misfit = (self.misfits.first()).map(|it| format!("not recognized as an answer: {it}"));
-        student.misfit = misfit.or(student.misfit.take());
+        student.misfit =
+            (self.misfits.first()).map(|it| format!("not recognized as an answer: {it}"));
         for known in self.known {
             let its = self
                 .found
