@@ -8,10 +8,11 @@ use std::path::{Path, PathBuf};
 use tempfile::TempDir;
 use walkdir::{DirEntry, WalkDir};
 
+use super::crate_search::{is_of_book, walk_without};
 use super::handed_in::{Entry, Student};
 use super::names::Platform;
 use super::search::MAX_ENTRIES;
-use super::{GradeOptions, crate_search, names, project};
+use super::{GradeOptions, names, project};
 use crate::failure::Failure;
 use crate::unpack::{self, Budget, Error};
 
@@ -70,7 +71,7 @@ fn temporary() -> Result<TempDir, Failure> {
 }
 
 fn find(entry: &Entry) -> impl Iterator<Item = PathBuf> + use<> {
-    let files = crate_search::walk(entry).filter(|it| it.file_type().is_file());
+    let files = walk_without(entry, is_of_book).filter(|it| it.file_type().is_file());
     let paths = files.map(DirEntry::into_path);
     paths.filter(|it| unpack::is_supported(it))
 }
@@ -155,11 +156,17 @@ fn unpack_one(
     if let Some(fault) = faults.iter().find(|it| !it.is_link) {
         return Err(Error::Refused(fault.why.clone()));
     }
-    // These links lead to programs. If a script misses one, the shell says so.
+    // These links lead to our licences, or to programs, which a shell reports as missing.
     faults.retain(|it| {
         let path = Path::new(it.name.trim_start_matches("./"));
+        let folder = path.parent().unwrap_or(path);
         let is_environment = |it: &Path| scratch.path().join(it).join("pyvenv.cfg").exists();
-        !names::has_hidden_part(path) && !path.ancestors().any(is_environment)
+        let is_pythons = folder.ends_with("bin") && folder.parent().is_some_and(is_environment)
+            || path.ends_with("lib64") && is_environment(folder);
+        let is_ours = folder
+            .ancestors()
+            .any(|it| is_of_book(&scratch.path().join(it)));
+        !names::has_hidden_part(folder) && !is_pythons && !is_ours
     });
     let link = faults.into_iter().next().map(|it| it.why);
     if fs::read_dir(&scratch).is_ok_and(|mut it| it.next().is_none()) {

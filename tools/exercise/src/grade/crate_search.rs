@@ -154,13 +154,26 @@ fn obstacle(sent: &[Entry], usual: &str) -> Option<String> {
 
 /// A student's own files and folders in an upload.
 pub(super) fn walk(top: &Entry) -> impl Iterator<Item = DirEntry> + use<> {
-    let is_searched = |entry: &DirEntry| {
+    walk_without(top, |it| {
+        it.ends_with(FOLDER) && it.with_file_name("chapters").is_dir() || is_of_book(it)
+    })
+}
+
+/// A copy of the whole repository also contains the book's programs.
+pub(super) fn is_of_book(path: &Path) -> bool {
+    search::OF_THE_BOOK.iter().any(|it| path.ends_with(it))
+        && path.with_file_name("chapters").is_dir()
+}
+
+pub(super) fn walk_without(
+    top: &Entry,
+    is_skipped: fn(&Path) -> bool,
+) -> impl Iterator<Item = DirEntry> + use<> {
+    let is_searched = move |entry: &DirEntry| {
         let name = entry.file_name().to_string_lossy();
-        // A copy of the whole repository also contains the book's programs.
-        let is_book = (name == FOLDER || search::OF_THE_BOOK.contains(&&*name))
-            && entry.path().with_file_name("chapters").is_dir();
         let is_litter = names::is_litter(&name, entry.file_type().is_dir());
-        entry.depth() == 0 || !is_book && !is_litter && !search::SKIPPED.contains(&&*name)
+        entry.depth() == 0
+            || !is_skipped(entry.path()) && !is_litter && !search::SKIPPED.contains(&&*name)
     };
     let walk = WalkDir::new(&top.path).sort_by_file_name().into_iter();
     walk.filter_entry(is_searched).flatten()

@@ -4,9 +4,11 @@ use std::collections::BTreeSet;
 use std::path::Path;
 
 use super::class_list::ClassList;
+use super::crate_search;
 use super::groups::{self, Group};
 use super::handed_in::Student;
 use super::names::{self, Platform};
+use super::search::listed;
 
 /// Moodle names a download `COURSE-ASSIGNMENT-ID.zip`, and a worksheet the same with a word in
 /// front. Fails if both files have such a name, but not the same id.
@@ -64,11 +66,14 @@ pub(super) fn match_rows(
         it.row.take_if(|_| is_of_groups);
         it.is_draft = it.row.is_some_and(|row| list.is_unsubmitted(row));
     }
-    let mail = students
-        .iter()
-        .filter(|it| it.platform.is_none() && it.has_handed_in());
+    let mail = students.iter().filter(|it| it.is_mail());
     let rows: BTreeSet<_> = mail.filter_map(|it| it.row).collect();
-    students.retain(|it| !(it.row.is_some_and(|row| rows.contains(&row)) && it.yields_to_mail()));
+    let is_replaced =
+        |it: &mut Student<'_>| it.row.is_some_and(|row| rows.contains(&row)) && it.yields_to_mail();
+    for upload in students.extract_if(.., is_replaced).collect::<Vec<_>>() {
+        let mail = students.iter_mut().filter(|it| it.row == upload.row);
+        mail.for_each(|it| it.notes.extend(replaced(&upload)));
+    }
     // Moodle gives each student without a group a copy of the same files, whoever wrote them.
     students.retain(|it| it.platform.is_none() || !names::is_copy(&it.name, groups::DEFAULT));
     let rows: BTreeSet<_> = students.iter().filter_map(|it| it.row).collect();
@@ -136,4 +141,32 @@ pub(super) fn find_drafts_of_groups(list: &ClassList, students: &mut [Student<'_
             it.is_draft = is_draft && it.platform.is_some();
         }
     }
+}
+
+/// Removes the uploads without code from each group that has work by mail.
+pub(super) fn prefer_mail_of_groups(students: &mut [Student<'_>]) {
+    let groups = students.chunk_by_mut(Student::works_with);
+    let members = groups
+        .filter(|it| it.iter().any(Student::is_mail))
+        .flatten();
+    for upload in members.filter(|it| !it.is_draft && it.yields_to_mail()) {
+        upload.notes = replaced(upload).into_iter().collect();
+        upload.entries.clear();
+    }
+}
+
+/// The upload may be later than the mail, so the teacher must know.
+fn replaced(upload: &Student<'_>) -> Option<String> {
+    let files: Vec<_> = upload
+        .entries
+        .iter()
+        .flat_map(crate_search::walk)
+        .filter(|it| it.file_type().is_file())
+        .map(|it| it.file_name().display().to_string())
+        .collect();
+    let note = format!(
+        "added work counts instead of the upload, which may be newer: {}",
+        listed(&files)
+    );
+    (!upload.is_draft).then_some(note)
 }

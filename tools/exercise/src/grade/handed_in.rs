@@ -100,6 +100,11 @@ impl<'a> Student<'a> {
         !self.is_draft && !self.entries.iter().all(is_empty)
     }
 
+    /// Whether this is work that the teacher has added to the download.
+    pub(super) fn is_mail(&self) -> bool {
+        self.platform.is_none() && self.has_handed_in()
+    }
+
     /// Whether this is a draft, or an upload with nothing but documents and packed archives.
     pub(super) fn yields_to_mail(&self) -> bool {
         let mut files = self.entries.iter().flat_map(crate_search::walk);

@@ -72,6 +72,7 @@ pub(super) fn find(
     students.sort_by_key(|it| it.group);
     if let Some(list) = class.list {
         download::find_drafts_of_groups(list, &mut students);
+        download::prefer_mail_of_groups(&mut students);
         (class.problems).extend(download::unknown_partners(list, &students));
     }
     tell_apart(&mut students);

@@ -229,7 +229,7 @@ fn a_folder_that_was_unpacked_from_an_earlier_upload_is_not_graded() {
 fn a_link_leaves_failures_open_unless_it_leads_to_a_tool() {
     let teacher = Teacher::of(&[]);
     for (name, link) in [
-        ("anna", "log.py"),
+        ("anna", "env/.log.py"),
         ("ben", "./env/bin/python"),
         ("cy", "node_modules/.bin/tsc"),
     ] {
@@ -250,7 +250,7 @@ fn added_work_takes_the_place_only_of_an_upload_without_code() {
         "Student,ID,Section,Raft (9)\nPoints Possible,,,20\nAnna,1,A,\n",
     );
     for (upload, code, says) in [
-        ("a.7z", 0, "1 got a mark"),
+        ("a.7z", 0, "which may be newer: anna_1_11_a.7z"),
         ("damaged.zip", 0, "1 got a mark"),
         ("run.sh", 1, "shares its row"),
         ("raft.txt", 1, "shares its row"),
@@ -273,4 +273,16 @@ fn added_work_counts_for_a_moodle_group_whose_upload_is_unreadable() {
     teacher.write("list.csv", list);
     let grader = teacher.command("class", &["--class-list=list.csv"]);
     teacher.expect(grader, 0, &["2 got a mark"]);
+}
+
+#[test]
+fn in_the_whole_repository_only_the_students_own_archives_and_links_matter() {
+    let teacher = Teacher::of(&[]);
+    let inner = zip(&[("run.sh", QUITS)]);
+    teacher.write("class/anna/exercises/mine.zip", inner);
+    teacher.write("class/anna/chapters/13/old.tar.gz", "");
+    let link = entry("all/raft-kv/LICENSE-MIT", EntryType::Symlink, "", 0);
+    let archive = [tar("all/chapters/a", ""), link, tar("all/run.sh", QUITS)];
+    teacher.write("class/ben.tgz", archive.concat());
+    teacher.expect(teacher.command("class", &[]), 0, &["anna 0/8", "ben 0/8"]);
 }

@@ -48,8 +48,7 @@ impl Group {
 
     /// The work that the teacher has added to the download.
     fn mail(&self, students: &[Student<'_>]) -> BTreeSet<usize> {
-        let is_mail =
-            |it: &usize| students[*it].platform.is_none() && students[*it].has_handed_in();
+        let is_mail = |it: &usize| students[*it].is_mail();
         self.all().into_iter().filter(is_mail).collect()
     }
 
@@ -145,13 +144,9 @@ pub(super) fn of_worksheet(
         }
         let mail = group.mail(students);
         let is_draft = (teams[&*group.label].iter()).any(|row| list.is_unsubmitted(*row));
-        match upload.filter(|_| !mail.is_empty()) {
-            Some(draft) if is_draft => {
-                group.own.remove(&draft);
-                students[draft] = Student::default();
-            }
-            Some(it) if students[it].yields_to_mail() => students[it].entries.clear(),
-            _ => {}
+        if let Some(draft) = upload.filter(|_| is_draft && !mail.is_empty()) {
+            group.own.remove(&draft);
+            students[draft] = Student::default();
         }
         let lacks_copy = (group.members.difference(&group.own)).any(|it| !mail.contains(it));
         // A copy's mark must not reach a member who has not submitted, or who may be a stranger.
