@@ -276,7 +276,7 @@ mod tests {
             ("chek 01", "unknown command `chek`"),
             ("check 01 --yes", "--yes works only"),
             ("list 01", "no arguments"),
-            ("grade", "needs the folder"),
+            ("grade", "needs the download"),
             ("offline", "takes one folder"),
             ("grade class --limit 0", "from 1 to 3600"),
             ("check 01 --limit 5", "only with grade"),

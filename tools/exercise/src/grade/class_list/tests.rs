@@ -162,9 +162,10 @@ fn in_a_file_with_any_byte_damaged_no_other_cell_changes() {
         for (at, byte) in (0..whole.len()).flat_map(|at| b"\",;\t\r\n\0\xFF".map(|it| (at, it))) {
             let mut file = whole.clone();
             file[at] = byte;
-            let Ok(list) = parse(&file, Some("Raft")) else {
+            let Ok(mut list) = parse(&file, Some("Raft")) else {
                 continue;
             };
+            list.replaces_marks = true;
             let marks = list
                 .students()
                 .map(|it| (it.0, (Source::Platform, share(0.25))));
