@@ -130,6 +130,17 @@ pub(super) fn unknown_partners(list: &ClassList, students: &[Student<'_>]) -> Ve
     unknown.map(|it| format!("{} {advice}", it.id)).collect()
 }
 
+/// In a group assignment of Canvas, finds the rows with a mark that no upload explains. They may be
+/// anybody's partners. Canvas itself can give 0 for missing work.
+pub(super) fn unexplained_marks(list: &ClassList, students: &[Student<'_>]) -> Option<Vec<usize>> {
+    of_canvas_groups(list, students).first()?;
+    let known = students.iter().filter_map(|it| list.old_mark(it.row?));
+    let known: BTreeSet<_> = known.collect();
+    let is_unexplained = |row: &usize| list.old_mark(*row).is_some_and(|it| !known.contains(it));
+    let rows = list.students().map(|it| it.0).filter(is_unexplained);
+    Some(rows.filter(|it| list.keeps_mark(*it, 0.0)).collect())
+}
+
 /// Marks a group's upload as a draft if any member has not submitted.
 pub(super) fn find_drafts_of_groups(list: &ClassList, students: &mut [Student<'_>]) {
     for members in students.chunk_by_mut(Student::works_with) {
@@ -165,7 +176,7 @@ fn replaced(upload: &Student<'_>) -> Option<String> {
         .map(|it| it.file_name().display().to_string())
         .collect();
     let note = format!(
-        "added work counts instead of the upload, which may be newer: {}",
+        "added work counts instead of the upload. Check that the upload is not newer: {}",
         listed(&files)
     );
     (!upload.is_draft).then_some(note)

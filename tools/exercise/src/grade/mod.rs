@@ -139,6 +139,7 @@ pub(crate) fn grade(
     milestones: &[Milestone],
     options: &GradeOptions,
 ) -> Result<bool, Failure> {
+    results::remove_upload(options)?;
     let tasks_of_all = workspace.chapters.iter().flat_map(|chapter| &chapter.tasks);
     // The first stage stands for the course's file.
     let tasks_of_all = tasks_of_all.chain(workspace.course.first());
@@ -197,6 +198,7 @@ pub(crate) fn grade_engines(
     stages: &[&Task],
     options: &GradeOptions,
 ) -> Result<bool, Failure> {
+    results::remove_upload(options)?;
     options.weights.check(stages.iter().map(|it| it.id()))?;
     let known: Vec<_> = course.first().map(Known::built_in).into_iter().collect();
     let all = read(None, &known, true, options)?;
@@ -241,8 +243,8 @@ fn read<'a>(
         eprintln!("To grade the banks, name them: cargo exercise grade FOLDER bank");
     }
     Err(Failure::Failed(format!(
-        "found no answers in {}, and an unchanged starter is none. It must be a platform's download, \
-         or have a folder for each student. If it is one submission, add --single",
+        "found no answers in {} (an unchanged starter does not count). It must be a platform's \
+         download, or have a folder for each student. If it is one submission, add --single",
         options.submissions.display()
     )))
 }

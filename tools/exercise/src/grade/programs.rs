@@ -53,15 +53,19 @@ struct Way<'a> {
 }
 
 impl Way<'_> {
-    fn interpreter(&self) -> Option<String> {
+    /// The command, and the script that it runs.
+    fn commands(&self) -> String {
         let is_script =
             |it: &&Answer<'_>| Path::new(&it.name).extension().is_some_and(|it| it == "sh");
         let script = self
             .answer
             .filter(is_script)
             .and_then(|it| it.text.as_deref().ok());
-        let commands = format!("{}\n{}", self.command, script.unwrap_or_default());
-        interpreter::version(&commands, &self.folder)
+        format!("{}\n{}", self.command, script.unwrap_or_default())
+    }
+
+    fn interpreter(&self) -> Option<String> {
+        interpreter::version(&self.commands(), &self.folder)
     }
 }
 
@@ -258,6 +262,16 @@ impl Programs<'_> {
         }
         if let Some(why) = errors::missing_package(errors, &student.code) {
             return Ok(Some(why));
+        }
+        // A script that builds this folder has created it by now.
+        let needs_target =
+            way.commands().contains("target/") && !way.folder.join("target").exists();
+        if needs_target && student.unpacked.is_some() {
+            return Ok(Some(format!(
+                "`{command}` may need the folder `target`, which is skipped in an archive. Ask for a \
+                 script that builds it: {}",
+                errors::quote(errors)
+            )));
         }
         let Some(language) = way.answer.and_then(|it| it.form.language()) else {
             return Ok(None);

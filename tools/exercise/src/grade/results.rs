@@ -6,14 +6,14 @@ use std::fs;
 use std::path::PathBuf;
 use std::time::{Duration, Instant, SystemTime};
 
-use super::class_list::{COPIES, Mark, Marks, Source};
+use super::class_list::{COPIES, ClassList, Mark, Marks, Source};
 use super::handed_in::{Student, Submissions};
 use super::names::Platform;
 use super::scores::{Score, Scores, State, TaskScore};
-use super::{GradeOptions, csv, gradescope, groups, junit, reuse, table};
+use super::{GradeOptions, csv, download, gradescope, groups, junit, reuse, table};
 use crate::failure::Failure;
 use crate::words::indented;
-use crate::{feedback, progress, say};
+use crate::{feedback, progress, say, unpack};
 
 /// The files that grading always writes.
 const FILES: [&str; 3] = ["scores.csv", "scores.json", "junit.xml"];
@@ -31,17 +31,33 @@ pub(super) fn is_own(name: &str) -> bool {
         || COPIES.contains(&name)
 }
 
+/// Removes the marks of an earlier run. If this run fails, importing them would undo the changes
+/// that the teacher has made since.
+pub(super) fn remove_upload(options: &GradeOptions) -> Result<(), Failure> {
+    let is_one_file = options.submissions.is_file() && !unpack::is_zip(&options.submissions);
+    let folder = folder(options, options.is_single || is_one_file);
+    if options.class_list.is_none() || !folder.join(FILES[0]).exists() {
+        return Ok(());
+    }
+    for stale in COPIES.map(|it| folder.join(it)) {
+        if stale.is_file() && !options.is_input(&stale) {
+            fs::remove_file(&stale).map_err(|error| Failure::file("delete", &stale, &error))?;
+        }
+    }
+    Ok(())
+}
+
 /// Fails early if the results could not be used. Removes a `results.json` of an earlier run, which
 /// would pass for that of this one.
 pub(super) fn prepare(all: &mut Submissions<'_>, options: &GradeOptions) -> Result<(), Failure> {
-    let stale = folder(all, options).join(RESULTS);
+    let stale = folder(options, all.is_single).join(RESULTS);
     if fs::read_to_string(&stale).is_ok_and(|it| it.contains("\"not_graded\"")) {
         fs::remove_file(&stale).map_err(|error| Failure::file("delete", &stale, &error))?;
     }
     let Some(list) = &all.list else {
         return Ok(());
     };
-    let copy = folder(all, options).join(list.name_of_copy());
+    let copy = folder(options, all.is_single).join(list.name_of_copy());
     if options.is_input(&copy) {
         return Err(Failure::Failed(format!(
             "grading would overwrite the class list {}. Rename it",
@@ -95,14 +111,14 @@ pub(super) fn prepare(all: &mut Submissions<'_>, options: &GradeOptions) -> Resu
     Ok(())
 }
 
-fn folder(all: &Submissions<'_>, options: &GradeOptions) -> PathBuf {
+fn folder(options: &GradeOptions, is_single: bool) -> PathBuf {
     let mut name = (options.submissions.file_stem().unwrap_or_default()).to_owned();
     name.push("-marks");
     match &options.out {
         Some(out) => out.clone(),
         // The student's folder is only read.
-        None if all.is_single => PathBuf::new(),
-        None if all.download.is_some() => options.submissions.with_file_name(name),
+        None if is_single => PathBuf::new(),
+        None if options.submissions.is_file() => options.submissions.with_file_name(name),
         None => options.submissions.clone(),
     }
 }
@@ -116,7 +132,7 @@ pub(super) fn grade_class<'a>(
     grade_one: impl Fn(&Student<'a>, Interim<'_>) -> Result<Score, Failure>,
 ) -> Result<bool, Failure> {
     let students = &all.students;
-    let out = folder(all, options);
+    let out = folder(options, all.is_single);
     let work = |students: &[Student<'_>]| students.iter().map(&answers).sum::<u32>();
     let mut scores = Scores {
         is_complete: false,
@@ -179,7 +195,7 @@ pub(super) fn grade_class<'a>(
     let Some(list) = &all.list else {
         return Ok(all.problems.is_empty() && scores.students.iter().all(|it| it.not_graded == 0));
     };
-    let mut upload = list.fill(&marks(all, &scores, options));
+    let mut upload = list.fill(&marks(all, list, &scores, options));
     if !all.problems.is_empty() {
         let line = "Some work has no clear owner: see the first notes under \"Please check\".";
         upload.report.push(line.to_owned());
@@ -283,11 +299,25 @@ fn mark(members: &[Student<'_>], score: &Score, options: &GradeOptions) -> Mark 
 }
 
 /// The marks for the rows of the class list.
-fn marks(all: &Submissions<'_>, scores: &Scores, options: &GradeOptions) -> Marks {
+fn marks(
+    all: &Submissions<'_>,
+    list: &ClassList,
+    scores: &Scores,
+    options: &GradeOptions,
+) -> Marks {
+    let unexplained = download::unexplained_marks(list, &all.students);
     let (mut marks, mut scores) = (Marks::new(), scores.students.iter());
     for members in groups::each(&all.students) {
         let score = scores.nth(members.len() - 1);
-        for row in members.iter().filter_map(|it| it.row) {
+        let rows: Vec<_> = members.iter().filter_map(|it| it.row).collect();
+        let partners = (unexplained.as_ref()).map(|it| members[0].group.map_or(it, |_| &rows));
+        let is_at_risk = |share| {
+            partners
+                .into_iter()
+                .flatten()
+                .any(|it| list.keeps_mark(*it, share))
+        };
+        for &row in &rows {
             let mut own = members
                 .iter()
                 .filter(|it| all.has_shared_status || it.row.is_none_or(|it| it == row));
@@ -299,7 +329,12 @@ fn marks(all: &Submissions<'_>, scores: &Scores, options: &GradeOptions) -> Mark
                 Source::Partner
             };
             let score = score.filter(|_| !marks.contains_key(&row));
-            let mark = score.map_or(Mark::NotGraded, |it| mark(members, it, options));
+            let mark = match score.map_or(Mark::NotGraded, |it| mark(members, it, options)) {
+                Mark::Share(it, _) if list.old_mark(row).is_none() && is_at_risk(it) => {
+                    Mark::Withheld
+                }
+                mark => mark,
+            };
             marks.insert(row, (source, mark));
         }
     }
@@ -327,11 +362,11 @@ fn write(
     if let Some(list) = &all.list {
         files.push((
             list.name_of_copy(),
-            list.fill(&marks(all, scores, options)).file,
+            list.fill(&marks(all, list, scores, options)).file,
         ));
     }
     let written = files.into_iter().map(|(name, content)| {
-        let path = folder(all, options).join(name);
+        let path = folder(options, all.is_single).join(name);
         progress::write(&path, content).map(|()| path)
     });
     written.collect()

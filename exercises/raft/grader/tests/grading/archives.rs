@@ -242,6 +242,20 @@ fn a_link_leaves_failures_open_unless_it_leads_to_a_tool() {
 }
 
 #[test]
+fn a_script_that_needs_a_skipped_folder_gets_no_zero() {
+    let teacher = Teacher::of(&[]);
+    for (name, script) in [
+        ("anna", "cd target/out 2>/dev/null && . ./engine"),
+        ("ben", "mkdir -p target/out && exit 1"),
+    ] {
+        let files = [("run.sh", script), ("target/out/engine", QUITS)];
+        teacher.write(&format!("class/{name}.zip"), zip(&files));
+    }
+    let says = ["anna ?", "may need the folder `target`", "ben !"];
+    teacher.expect(teacher.command("class", &[]), 1, &says);
+}
+
+#[test]
 fn added_work_takes_the_place_only_of_an_upload_without_code() {
     let teacher = Teacher::of(&[]);
     teacher.write("mail/Anna/run.sh", QUITS);
@@ -250,7 +264,7 @@ fn added_work_takes_the_place_only_of_an_upload_without_code() {
         "Student,ID,Section,Raft (9)\nPoints Possible,,,20\nAnna,1,A,\n",
     );
     for (upload, code, says) in [
-        ("a.7z", 0, "which may be newer: anna_1_11_a.7z"),
+        ("a.7z", 0, "is not newer: anna_1_11_a.7z"),
         ("damaged.zip", 0, "1 got a mark"),
         ("run.sh", 1, "shares its row"),
         ("raft.txt", 1, "shares its row"),

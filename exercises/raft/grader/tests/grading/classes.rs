@@ -354,7 +354,6 @@ fn grade(teacher: &Teacher, class: &mut Class, random: &mut StdRng, run: u8, see
     if class.has_groups && (class.platform != Platform::MoodleGroups || random.random_bool(0.2)) {
         grader.arg("--groups=groups.csv");
     }
-    teacher.write("upload.csv", &list);
     let output = grader.output().unwrap();
     let said = String::from_utf8([output.stderr, output.stdout].concat()).unwrap();
     let story = format!(
@@ -367,7 +366,9 @@ fn grade(teacher: &Teacher, class: &mut Class, random: &mut StdRng, run: u8, see
     let has_problem = ["error:", "NO MARK", "no clear owner"]
         .iter()
         .any(|it| said.contains(it));
-    let (upload, mut kept) = (teacher.read("upload.csv"), 0);
+    // After a refusal, there is nothing to import.
+    let upload = std::fs::read_to_string(teacher.path("upload.csv"));
+    let (upload, mut kept) = (upload.unwrap_or(list), 0);
     for student in &class.students {
         let (mark, right) = (student.mark_in(&upload), class.right_mark(student));
         if student.entered.is_some() || !has_problem {
@@ -390,13 +391,13 @@ fn grade(teacher: &Teacher, class: &mut Class, random: &mut StdRng, run: u8, see
     !has_problem
 }
 
-/// Returns whether the class was accepted both times.
-fn check(seed: u64) -> bool {
+/// Returns whether the class was accepted, in each run.
+fn check(seed: u64) -> [bool; 2] {
     let random = &mut StdRng::seed_from_u64(seed);
     let (teacher, mut class) = (Teacher::of(&[]), Class::new(random));
     let is_accepted = grade(&teacher, &mut class, random, 1, seed);
     class.extend(random);
-    grade(&teacher, &mut class, random, 2, seed) && is_accepted
+    [is_accepted, grade(&teacher, &mut class, random, 2, seed)]
 }
 
 #[test]
@@ -408,9 +409,10 @@ fn each_student_gets_the_right_mark_or_the_exit_code_is_1() {
         check(seed.parse().unwrap());
         return;
     }
-    let count = std::env::var("CLASSES").map_or(60, |it| it.parse().unwrap());
-    let accepted = (0..count).filter(|it| check(*it)).count();
+    let count = std::env::var("CLASSES").map_or(100, |it| it.parse().unwrap());
+    let runs: Vec<_> = (0..count).map(check).collect();
+    let accepted = [0, 1].map(|run| runs.iter().filter(|it| it[run]).count());
+    println!("of {count} classes, each run accepted {accepted:?}");
     // A grader that refuses everything must not pass.
-    assert!(4 * accepted as u64 > count, "{accepted} of {count}");
-    println!("{accepted} of {count} classes were accepted");
+    assert!(accepted.iter().all(|it| 3 * it > runs.len()));
 }

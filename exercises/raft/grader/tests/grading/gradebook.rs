@@ -35,7 +35,7 @@ fn canvas_gets_only_final_marks() {
     let list = "Student,ID,Section,Raft (9)\nPoints Possible,,,20.00\n\
                 Anna,1001,A,@\nBen,1002,A,@\nChris,1003,A,\nDora,1004,A,\n";
     let says = [
-        "Of 4 students, 3 have work in the folder.",
+        "Of 4 students, 3 have work.",
         "not graded: Chris 1003",
         "the group's mark): Dora 1004",
     ];
@@ -181,7 +181,7 @@ fn every_submission_ends_as_a_mark_or_as_a_named_problem_in_any_language() {
                 &[],
                 "",
                 1,
-                "not in the folder: P 2 Ben",
+                "were not found: P 2 Ben",
             ),
             (
                 [submitted, "2 May", "Ja"],
@@ -291,7 +291,7 @@ fn blackboards_download_must_be_complete_and_of_this_assignment() {
             "Raft 1",
             "Needs Grading(5.00)",
             1,
-            "not in the folder: Cole Ben ben",
+            "were not found: Cole Ben ben",
         ),
     ] {
         let list = format!(

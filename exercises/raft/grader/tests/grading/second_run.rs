@@ -81,6 +81,68 @@ fn blackboards_mark_for_an_earlier_attempt_is_a_mark() {
 }
 
 #[test]
+fn blackboards_cell_with_a_letter_or_a_word_can_be_a_mark() {
+    let (list, pattern) = PLATFORMS[2];
+    let teacher = Teacher::of(&[]);
+    teacher.write("a.zip", zip(&uploads(pattern)));
+    for (mark, other) in [("B+", "0"), ("Pass", "Needs Grading"), ("A", "需要评分")] {
+        teacher.write("list.csv", with(list, [mark, other, other]));
+        let grader = teacher.command("a.zip", &["--class-list=list.csv"]);
+        teacher.expect(grader, 1, &["1 KEPT", &format!("has {mark}, graded 0")]);
+        assert_eq!(teacher.read("upload.csv"), with(list, [mark, "0", "0"]));
+    }
+}
+
+#[test]
+fn canvas_gets_no_mark_that_it_could_copy_over_a_partners() {
+    let teacher = Teacher::of(&[]);
+    let list = format!("{}Dora,4,A,@\n", PLATFORMS[0].0);
+    teacher.write("groups.csv", "Anna,Ben\nCy,Dora\n");
+    let (plain, known) = (&[][..], &["--groups=groups.csv"][..]);
+    // Anna and Cy upload. The last value has the students who get a new mark.
+    for (name, marks, options, code, filled) in [
+        ("red", ["", "14", ""], plain, 1, ""),
+        ("red", ["", "14", ""], known, 1, "Cy Dora"),
+        ("red", ["", "14", ""], &["--replace"], 0, "Anna Cy"),
+        // Ben has Anna's mark, or a 0 for missing work.
+        ("red", ["14", "14", ""], plain, 1, "Cy"),
+        ("red", ["", "0", ""], plain, 0, "Anna Cy"),
+        // This is not a group assignment.
+        ("annacy", ["", "14", ""], known, 1, "Anna Cy Dora"),
+    ] {
+        let names = [1, 3].map(|id| (format!("{name}{id}_{id}_50_run.sh"), QUITS));
+        teacher.write("a.zip", zip(&names));
+        teacher.write("list.csv", with(&list, marks).replace('@', ""));
+        let options = [&["--class-list=list.csv"], options].concat();
+        teacher.expect(teacher.command("a.zip", &options), code, &[]);
+        let upload = teacher.read("upload.csv");
+        let rows = upload.lines().skip(2).filter_map(|it| it.split(',').next());
+        assert_eq!(
+            Vec::from_iter(rows).join(" "),
+            filled,
+            "{marks:?} {options:?}"
+        );
+    }
+}
+
+#[test]
+fn a_refused_run_leaves_no_earlier_marks_to_import_and_keeps_the_class_list() {
+    let (list, pattern) = PLATFORMS[0];
+    let teacher = Teacher::of(&[]);
+    teacher.write("a.zip", zip(&uploads(pattern)));
+    teacher.write("list.csv", with(list, [""; 3]));
+    let grade = |options: &[&str], code| {
+        teacher.expect(teacher.command("a.zip", options), code, &[]);
+        teacher.path("upload.csv").exists()
+    };
+    for wrong in ["--column=Quiz", "--groups=lost.csv"] {
+        assert!(grade(&["--class-list=list.csv"], 0));
+        assert!(grade(&["--class-list=upload.csv"], 1));
+        assert!(!grade(&["--class-list=list.csv", wrong], 1));
+    }
+}
+
+#[test]
 fn moodles_download_must_have_the_worksheets_name_and_new_zeros_are_named() {
     let (list, pattern) = PLATFORMS[1];
     let zeros = "by hand for: P 2 Ben; P 3 Cy";

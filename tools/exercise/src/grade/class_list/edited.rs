@@ -97,7 +97,8 @@ impl Export {
     /// Grades with `table` as the class list, and returns the upload and the report.
     fn upload(&self, table: &Table) -> Result<(String, String), String> {
         let file = csv(table, "", "");
-        let list = ClassList::parse(Path::new("list.csv"), file.as_bytes(), Some("Raft"))?;
+        let mut list = ClassList::parse(Path::new("list.csv"), file.as_bytes(), Some("Raft"))?;
+        list.replaces_marks = true;
         let marks = self.uploads.iter().filter_map(|name| {
             let row = sender(name).and_then(|it| list.row_of(it.platform, it.id))?;
             let mark = Some(Mark::Share(0.6, "some".to_owned()));
@@ -196,9 +197,9 @@ fn a_worksheet_with_a_marker_or_with_equal_marks_is_not_taken_for_an_edited_one(
         let mut table = with_column(table, 4, "Marker", ["", ""]);
         let expected = csv(&table, "12", COMMENT);
         assert_eq!(export.upload(&table).unwrap().0, expected);
-        (table[1][5], table[2][5]) = ("12".to_owned(), "12".to_owned());
+        (table[1][5], table[2][5]) = ("7.00".to_owned(), "7.00".to_owned());
         let (upload, _) = export.upload(&table).unwrap();
-        assert!(upload.contains(COMMENT), "{upload}");
+        assert!(upload.contains("Submitted,,12,20.00"), "{upload}");
     }
 }
 

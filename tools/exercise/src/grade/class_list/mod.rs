@@ -36,6 +36,7 @@ pub(crate) struct ClassList {
     assignment: Assignment,
     maximum: f64,
     replaces_marks: bool,
+    has_known_states: bool,
     rows_by_name: BTreeMap<String, Vec<usize>>,
 }
 
@@ -90,9 +91,11 @@ impl ClassList {
                 assignment,
                 maximum,
                 replaces_marks: false,
+                has_known_states: false,
                 rows_by_name: BTreeMap::new(),
             };
             list.rows_by_name = list.index();
+            list.has_known_states = list.is_any_state_known();
             return Ok(list);
         }
         // A student's row may resemble a header too, but the real one comes first.

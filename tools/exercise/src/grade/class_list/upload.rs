@@ -19,6 +19,14 @@ pub(crate) enum Mark {
     NotGraded,
     /// The student is in Moodle's default group, and has no work of their own.
     Ungrouped,
+    /// Canvas could copy the mark over one that a partner keeps.
+    Withheld,
+}
+
+impl Mark {
+    fn has_work(&self) -> bool {
+        matches!(self, Mark::Share(..) | Mark::NotGraded | Mark::Withheld)
+    }
 }
 
 /// Where the files of a student, or those of their group, come from.
@@ -52,13 +60,17 @@ const PARTNER: &str =
     "no files of their own (in a group assignment, Canvas gives them the group's mark)";
 const UNGROUPED: &str = "in Moodle's default group, whose files do not say who wrote them. Ask, and \
                          enter the marks by hand";
+const WITHHELD: &str = "Canvas could copy it over a partner's mark. Give Canvas's export of the \
+                        groups to --groups, or check the group's marks by hand";
 
 impl ClassList {
-    fn old_mark(&self, row: usize) -> Option<&str> {
+    pub(crate) fn old_mark(&self, row: usize) -> Option<&str> {
         let cell = self.sheet.rows[row].cell(self.assignment.column);
+        let has_state = !self.state(row).is_empty();
         // Blackboard puts the mark for an earlier attempt after the status, in brackets.
         let old = match self.layout.platform {
-            Platform::Blackboard if !cell.contains(char::is_numeric) => "",
+            _ if self.is_excused(row) => "",
+            Platform::Blackboard if !cell.contains(char::is_numeric) && has_state => "",
             Platform::Blackboard => cell.trim_end_matches(')').rsplit('(').next()?,
             _ => cell,
         };
@@ -88,12 +100,13 @@ impl ClassList {
             let who = row.cells[..row.cells.len().min(self.layout.id.max(1) + 1)].join(" ");
             let (old, is_submitted) = (row.cell(column), submitted.contains(&at));
             let mark = marks.get(&at);
-            let has_work = matches!(mark, Some((_, Mark::Share(..) | Mark::NotGraded)));
+            let has_work = mark.is_some_and(|it| it.1.has_work());
             others += usize::from(has_work && !is_submitted);
             let (lines, why) = match mark {
                 _ if self.is_excused(at) => (&mut unchanged, "excused"),
                 _ if is_in_doubt && is_submitted => (&mut left, IN_DOUBT),
                 Some((_, Mark::NotGraded)) => (&mut left, "not graded"),
+                Some((_, Mark::Withheld)) => (&mut left, WITHHELD),
                 Some((source, Mark::Share(share, summary)))
                     if *source != Source::Partner || !is_submitted =>
                 {
@@ -135,10 +148,7 @@ impl ClassList {
                 _ if self.status(at) == Status::Draft => (&mut unchanged, "only a draft"),
                 Some((Source::Platform, Mark::Draft)) => (&mut left, UNSUBMITTED),
                 Some((_, Mark::Ungrouped)) if is_submitted => (&mut left, UNGROUPED),
-                _ if is_submitted => (
-                    &mut left,
-                    "submitted, but their files are not in the folder",
-                ),
+                _ if is_submitted => (&mut left, "submitted, but their files were not found"),
                 _ if self.layout.platform == Platform::Canvas => (&mut unchanged, PARTNER),
                 _ if self.status(at) == Status::Unknown => (&mut unchanged, "no files"),
                 _ => (&mut unchanged, "not handed in"),
@@ -185,7 +195,7 @@ impl ClassList {
         // Canvas's list has no status.
         if shown == 0 || platform == Platform::Canvas {
             let present = shown + others;
-            format!("Of {all} students, {present} have work in the folder.")
+            format!("Of {all} students, {present} have work.")
         } else if others == 0 {
             format!("{submitted}.")
         } else {
