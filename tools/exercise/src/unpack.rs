@@ -82,6 +82,8 @@ pub(crate) struct Budget {
     files: usize,
     scanned: u64,
     seen: u64,
+    /// Whether any file was skipped because it is in a folder `target`.
+    pub(crate) has_skipped_target: bool,
 }
 
 impl Budget {
@@ -213,7 +215,11 @@ impl Job<'_> {
             return Err(Error::Refused(why));
         }
         let path = match inside(name, kind) {
-            Ok(None) => return Ok(()),
+            Ok(None) => {
+                let is_in_target = name.split(['/', '\\']).any(|it| it == "target");
+                self.budget.has_skipped_target |= is_in_target && kind == Kind::File;
+                return Ok(());
+            }
             Ok(Some(_)) if kind == Kind::Link => return self.leave_out(name, true, "is a link"),
             Ok(Some(path)) => self.folder.join(path),
             Err(why) => return self.leave_out(name, false, &why),

@@ -27,6 +27,7 @@ pub(super) struct Download {
     pub(super) folder: TempDir,
     /// Why an upload is incomplete, by its name.
     pub(super) faults: BTreeMap<String, String>,
+    has_skipped_target: bool,
 }
 
 /// Unpacks the submissions if they are a download, and not one student's archive.
@@ -43,7 +44,8 @@ pub(super) fn download(options: &GradeOptions) -> Result<Option<Download>, Failu
         Failure::Failed(format!("{name} was not unpacked, because {why}"))
     };
     let (folder, mut faults) = (temporary()?, BTreeMap::new());
-    let left_out = match Budget::new(MAX_DOWNLOAD.0, MAX_DOWNLOAD.1).unpack(path, folder.path()) {
+    let mut budget = Budget::new(MAX_DOWNLOAD.0, MAX_DOWNLOAD.1);
+    let left_out = match budget.unpack(path, folder.path()) {
         Ok(left_out) => left_out,
         Err(Error::Refused(why)) => return Err(failed(why)),
         Err(Error::Fatal(failure)) => return Err(failure),
@@ -58,7 +60,11 @@ pub(super) fn download(options: &GradeOptions) -> Result<Option<Download>, Failu
         }
         faults.insert(top.to_owned(), fault.why);
     }
-    Ok(Some(Download { folder, faults }))
+    Ok(Some(Download {
+        folder,
+        faults,
+        has_skipped_target: budget.has_skipped_target,
+    }))
 }
 
 fn temporary() -> Result<TempDir, Failure> {
@@ -86,7 +92,8 @@ fn beside(archive: &Path) -> PathBuf {
 ///
 /// In a class's folder, a folder beside an upload was probably unpacked by the teacher, perhaps from
 /// an earlier upload. It is left out.
-pub(super) fn open(student: &mut Student<'_>, is_download: bool) -> Result<(), Failure> {
+pub(super) fn open(student: &mut Student<'_>, download: Option<&Download>) -> Result<(), Failure> {
+    student.has_skipped_target = download.is_some_and(|it| it.has_skipped_target);
     let archives: Vec<_> = student.entries.iter().flat_map(find).collect();
     if archives.is_empty() {
         return Ok(());
@@ -102,7 +109,7 @@ pub(super) fn open(student: &mut Student<'_>, is_download: bool) -> Result<(), F
         .filter(is_upload)
         .map(|it| beside(it))
         .collect();
-    stale.retain(|it| !is_download && student.platform.is_some() && it.is_dir());
+    stale.retain(|it| download.is_none() && student.platform.is_some() && it.is_dir());
     student.entries.retain(|it| !stale.contains(&it.path));
     student.notes.extend(stale.iter().map(|it| {
         let name = it.file_name().unwrap_or_default().display();
@@ -138,6 +145,7 @@ pub(super) fn open(student: &mut Student<'_>, is_download: bool) -> Result<(), F
         student.obstacles.extend(note.clone());
         student.unread = student.unread.take().or(note);
     }
+    student.has_skipped_target |= budget.has_skipped_target;
     student.unpacked = Some(place);
     Ok(())
 }

@@ -20,6 +20,7 @@ use crate::failure::Failure;
 
 /// A student's submission.
 #[derive(Debug, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "they are independent")]
 pub(crate) struct Student<'a> {
     /// The name of the student's folder, or the prefix of the student's files.
     pub(crate) id: String,
@@ -49,6 +50,8 @@ pub(crate) struct Student<'a> {
     pub(super) entries: Vec<Entry>,
     /// The folder with the copy that `entries` are in, if the student has archives.
     pub(super) unpacked: Option<TempDir>,
+    /// Whether files of theirs may have been left in an archive's folder `target`.
+    pub(super) has_skipped_target: bool,
     /// The versions of all answers, in the tasks' order. A starter is one only if there is no other.
     pub(super) versions: Vec<Version<'a>>,
     /// Files that were not graded, and decisions that the teacher should know about.

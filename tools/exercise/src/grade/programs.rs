@@ -53,19 +53,15 @@ struct Way<'a> {
 }
 
 impl Way<'_> {
-    /// The command, and the script that it runs.
-    fn commands(&self) -> String {
+    fn interpreter(&self) -> Option<String> {
         let is_script =
             |it: &&Answer<'_>| Path::new(&it.name).extension().is_some_and(|it| it == "sh");
         let script = self
             .answer
             .filter(is_script)
             .and_then(|it| it.text.as_deref().ok());
-        format!("{}\n{}", self.command, script.unwrap_or_default())
-    }
-
-    fn interpreter(&self) -> Option<String> {
-        interpreter::version(&self.commands(), &self.folder)
+        let commands = format!("{}\n{}", self.command, script.unwrap_or_default());
+        interpreter::version(&commands, &self.folder)
     }
 }
 
@@ -263,17 +259,17 @@ impl Programs<'_> {
         if let Some(why) = errors::missing_package(errors, &student.code) {
             return Ok(Some(why));
         }
+        let language = way.answer.and_then(|it| it.form.language());
         // A script that builds this folder has created it by now.
-        let needs_target =
-            way.commands().contains("target/") && !way.folder.join("target").exists();
-        if needs_target && student.unpacked.is_some() {
+        let lacks_target = student.has_skipped_target && !way.folder.join("target").exists();
+        if lacks_target && (language.is_none() || errors.contains("target")) {
             return Ok(Some(format!(
                 "`{command}` may need the folder `target`, which is skipped in an archive. Ask for a \
                  script that builds it: {}",
                 errors::quote(errors)
             )));
         }
-        let Some(language) = way.answer.and_then(|it| it.form.language()) else {
+        let Some(language) = language else {
             return Ok(None);
         };
         Ok(self.start_solution(language)?.map(|errors| {

@@ -6,7 +6,7 @@ use std::fs;
 use std::path::PathBuf;
 use std::time::{Duration, Instant, SystemTime};
 
-use super::class_list::{COPIES, ClassList, Mark, Marks, Source};
+use super::class_list::{COPIES, ClassList, Mark, Marks, Source, copy_like};
 use super::handed_in::{Student, Submissions};
 use super::names::Platform;
 use super::scores::{Score, Scores, State, TaskScore};
@@ -31,18 +31,18 @@ pub(super) fn is_own(name: &str) -> bool {
         || COPIES.contains(&name)
 }
 
-/// Removes the marks of an earlier run. If this run fails, importing them would undo the changes
+/// Removes the marks that this run is to replace. If it fails, importing them would undo the changes
 /// that the teacher has made since.
 pub(super) fn remove_upload(options: &GradeOptions) -> Result<(), Failure> {
     let is_one_file = options.submissions.is_file() && !unpack::is_zip(&options.submissions);
     let folder = folder(options, options.is_single || is_one_file);
-    if options.class_list.is_none() || !folder.join(FILES[0]).exists() {
-        return Ok(());
-    }
-    for stale in COPIES.map(|it| folder.join(it)) {
-        if stale.is_file() && !options.is_input(&stale) {
-            fs::remove_file(&stale).map_err(|error| Failure::file("delete", &stale, &error))?;
-        }
+    if let Some(list) = &options.class_list
+        && let stale = folder.join(copy_like(list))
+        && stale.is_file()
+        && folder.join(FILES[0]).exists()
+        && !options.is_input(&stale)
+    {
+        fs::remove_file(&stale).map_err(|error| Failure::file("delete", &stale, &error))?;
     }
     Ok(())
 }

@@ -50,7 +50,7 @@ pub(super) fn find(
         reuse::check(&students, options)?;
     }
     for student in &mut students {
-        archives::open(student, download.is_some())?;
+        archives::open(student, download.as_ref())?;
     }
     let mut worksheet = Vec::new();
     if let Some((list, path)) = class.list.zip(options.class_list.as_ref()) {

@@ -245,10 +245,14 @@ fn a_link_leaves_failures_open_unless_it_leads_to_a_tool() {
 fn a_script_that_needs_a_skipped_folder_gets_no_zero() {
     let teacher = Teacher::of(&[]);
     for (name, script) in [
-        ("anna", "cd target/out 2>/dev/null && . ./engine"),
+        ("anna", ". ./start.sh 2>/dev/null"),
         ("ben", "mkdir -p target/out && exit 1"),
     ] {
-        let files = [("run.sh", script), ("target/out/engine", QUITS)];
+        let files = [
+            ("run.sh", script),
+            ("start.sh", "cd target && . out/engine"),
+            ("target/out/engine", QUITS),
+        ];
         teacher.write(&format!("class/{name}.zip"), zip(&files));
     }
     let says = ["anna ?", "may need the folder `target`", "ben !"];

@@ -85,7 +85,13 @@ fn blackboards_cell_with_a_letter_or_a_word_can_be_a_mark() {
     let (list, pattern) = PLATFORMS[2];
     let teacher = Teacher::of(&[]);
     teacher.write("a.zip", zip(&uploads(pattern)));
-    for (mark, other) in [("B+", "0"), ("Pass", "Needs Grading"), ("A", "需要评分")] {
+    let translated = list.replace("Last Name,First Name", "姓,名");
+    for (list, mark, other) in [
+        (list, "B+", "0"),
+        (list, "Pass", "0"),
+        (list, "Pass", "Needs Marking"),
+        (&translated, "A", "需要评分"),
+    ] {
         teacher.write("list.csv", with(list, [mark, other, other]));
         let grader = teacher.command("a.zip", &["--class-list=list.csv"]);
         teacher.expect(grader, 1, &["1 KEPT", &format!("has {mark}, graded 0")]);
@@ -135,11 +141,13 @@ fn a_refused_run_leaves_no_earlier_marks_to_import_and_keeps_the_class_list() {
         teacher.expect(teacher.command("a.zip", options), code, &[]);
         teacher.path("upload.csv").exists()
     };
+    teacher.write("upload.xls", "the teacher's own");
     for wrong in ["--column=Quiz", "--groups=lost.csv"] {
         assert!(grade(&["--class-list=list.csv"], 0));
         assert!(grade(&["--class-list=upload.csv"], 1));
         assert!(!grade(&["--class-list=list.csv", wrong], 1));
     }
+    assert!(teacher.path("upload.xls").exists());
 }
 
 #[test]

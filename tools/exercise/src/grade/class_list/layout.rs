@@ -26,6 +26,8 @@ pub(super) struct Layout {
     pub(super) is_changeable: Option<usize>,
     pub(super) submitted: Option<usize>,
     pub(super) comments: Option<usize>,
+    /// Whether this is a list from Blackboard in English.
+    pub(super) is_english: bool,
 }
 
 impl Layout {
@@ -42,6 +44,7 @@ impl Layout {
             is_changeable: None,
             submitted: None,
             comments: None,
+            is_english: false,
         }
     }
 }
@@ -225,6 +228,7 @@ fn blackboard(header: &[String], rows: &[Row]) -> Option<Result<Layout, String>>
             return Err(format!("has \"{name}\" before the user names. {RESTORE}"));
         }
         let mut layout = Layout::new(Platform::Blackboard, id, assignments);
+        layout.is_english = is_english;
         layout.name = if is_english {
             names.into_iter().flatten().collect()
         } else {

@@ -36,7 +36,6 @@ pub(crate) struct ClassList {
     assignment: Assignment,
     maximum: f64,
     replaces_marks: bool,
-    has_known_states: bool,
     rows_by_name: BTreeMap<String, Vec<usize>>,
 }
 
@@ -54,6 +53,13 @@ pub(super) fn read<T>(
         return Err(failed(format!("is longer than {} MiB", MAX_BYTES >> 20)));
     }
     parse(&file).map_err(failed)
+}
+
+/// The name of the copy that has the extension of this `list`.
+pub(super) fn copy_like(list: &Path) -> &'static str {
+    let extension = list.extension().map(OsStr::to_ascii_lowercase);
+    let is_alike = |it: &&str| Path::new(it).extension() == extension.as_deref();
+    COPIES.into_iter().find(is_alike).unwrap_or(COPIES[0])
 }
 
 impl ClassList {
@@ -91,11 +97,9 @@ impl ClassList {
                 assignment,
                 maximum,
                 replaces_marks: false,
-                has_known_states: false,
                 rows_by_name: BTreeMap::new(),
             };
             list.rows_by_name = list.index();
-            list.has_known_states = list.is_any_state_known();
             return Ok(list);
         }
         // A student's row may resemble a header too, but the real one comes first.
@@ -127,10 +131,10 @@ impl ClassList {
     }
 
     pub(super) fn name_of_copy(&self) -> &'static str {
-        let extension = self.path.extension().map(OsStr::to_ascii_lowercase);
-        let extension = extension.filter(|_| self.layout.platform != Platform::Canvas);
-        let is_alike = |it: &&str| Path::new(it).extension() == extension.as_deref();
-        COPIES.into_iter().find(is_alike).unwrap_or(COPIES[0])
+        match self.layout.platform {
+            Platform::Canvas => COPIES[0],
+            _ => copy_like(&self.path),
+        }
     }
 
     /// Each student's row, with its number and the student's id.

@@ -31,21 +31,17 @@ impl ClassList {
             (Platform::Blackboard, _) => {
                 let cell = row.cell(self.assignment.column);
                 let words = cell.split(|it: char| it == '(' || it.is_numeric()).next();
-                // A teacher may have typed a mark such as `B+` or `Pass`.
+                // A teacher may have typed a mark such as `B+` or `Pass`. British English has the
+                // status `Needs Marking`.
                 let is_state = |it: &&str| {
-                    let is_known = SUBMITTED.contains(it) || NOT_SUBMITTED.contains(it);
+                    let is_known = it.starts_with("Needs ") || NOT_SUBMITTED.contains(it);
                     let is_word = it.matches(char::is_alphabetic).count() > 1;
-                    is_known || is_word && !self.has_known_states && !layout::is_excused(it)
+                    is_known || is_word && !self.layout.is_english && !layout::is_excused(it)
                 };
                 words.map(str::trim).filter(is_state).unwrap_or("")
             }
             (_, column) => column.map_or("", |it| moodle::state(row.cell(it))),
         }
-    }
-
-    /// Whether any row has the English words for a submission.
-    pub(super) fn is_any_state_known(&self) -> bool {
-        (self.students()).any(|it| SUBMITTED.contains(&self.state(it.0)))
     }
 
     /// Whether this row's files on the platform, if any, have not been submitted.
