@@ -89,7 +89,9 @@ fn blackboards_cell_with_a_letter_or_a_word_can_be_a_mark() {
     for (list, mark, other) in [
         (list, "B+", "0"),
         (list, "Pass", "0"),
-        (list, "Pass", "Needs Marking"),
+        (list, "15 (0)", "0"),
+        (list, "✓", "0"),
+        (list, "Needs work", "Needs Marking"),
         (&translated, "A", "需要评分"),
     ] {
         teacher.write("list.csv", with(list, [mark, other, other]));

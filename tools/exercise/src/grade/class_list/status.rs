@@ -6,7 +6,7 @@ use super::{ClassList, layout, moodle};
 use crate::grade::names::Platform;
 
 /// The English states of Moodle and Blackboard.
-const SUBMITTED: [&str; 2] = ["Submitted for grading", "Needs Grading"];
+const SUBMITTED: [&str; 3] = ["Submitted for grading", "Needs Grading", "Needs Marking"];
 const NOT_SUBMITTED: [&str; 3] = ["No submission", "Reopened", "In Progress"];
 /// "No" in the column "Grade can be changed".
 const NO: [&str; 12] = [
@@ -31,10 +31,9 @@ impl ClassList {
             (Platform::Blackboard, _) => {
                 let cell = row.cell(self.assignment.column);
                 let words = cell.split(|it: char| it == '(' || it.is_numeric()).next();
-                // A teacher may have typed a mark such as `B+` or `Pass`. British English has the
-                // status `Needs Marking`.
+                // A teacher may have typed a mark such as `B+` or `Pass`.
                 let is_state = |it: &&str| {
-                    let is_known = it.starts_with("Needs ") || NOT_SUBMITTED.contains(it);
+                    let is_known = SUBMITTED.contains(it) || NOT_SUBMITTED.contains(it);
                     let is_word = it.matches(char::is_alphabetic).count() > 1;
                     is_known || is_word && !self.layout.is_english && !layout::is_excused(it)
                 };

@@ -87,7 +87,7 @@ fn canvas_gets_only_the_new_marks_in_utf_8() {
         "LastName;FirstName;ID;Section;Raft (4711)\nPoints Possible;;;;1.000,00\nNúñez;Zoë;1002;A;",
     ];
     for ((export, upload, third), expected) in EXPORTS.into_iter().zip(uploads) {
-        for file in as_saved(export) {
+        for file in as_saved(&export.replace('@', "")) {
             let (file, _) = filled(
                 &parse(file, Some("4711")).unwrap(),
                 upload,

@@ -66,15 +66,16 @@ const WITHHELD: &str = "Canvas could copy it over a partner's mark. Give Canvas'
 impl ClassList {
     pub(crate) fn old_mark(&self, row: usize) -> Option<&str> {
         let cell = self.sheet.rows[row].cell(self.assignment.column);
-        let has_state = !self.state(row).is_empty();
-        // Blackboard puts the mark for an earlier attempt after the status, in brackets.
         let old = match self.layout.platform {
             _ if self.is_excused(row) => "",
-            Platform::Blackboard if !cell.contains(char::is_numeric) && has_state => "",
-            Platform::Blackboard => cell.trim_end_matches(')').rsplit('(').next()?,
+            // The mark for an earlier attempt follows the status, in brackets.
+            Platform::Blackboard => {
+                let rest = cell.trim().strip_prefix(self.state(row))?.trim_start();
+                rest.strip_circumfix('(', ')').unwrap_or(rest)
+            }
             _ => cell,
         };
-        old.contains(char::is_alphanumeric).then_some(old)
+        (!old.trim_matches(['-', ' ']).is_empty()).then_some(old)
     }
 
     /// The mark in this row, unless it is that for this `share` of the points.
