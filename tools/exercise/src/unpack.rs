@@ -3,6 +3,7 @@
 //! The rule: only files and folders are created, only inside the new folder, and only within a budget.
 
 use std::cell::Cell;
+use std::collections::BTreeSet;
 use std::fmt::Display;
 use std::fs::{self, File};
 use std::io::{self, BufRead as _, BufReader, Read, Seek, SeekFrom};
@@ -82,8 +83,8 @@ pub(crate) struct Budget {
     files: usize,
     scanned: u64,
     seen: u64,
-    /// Whether any file was skipped because it is in a folder `target`.
-    pub(crate) has_skipped_target: bool,
+    /// The first parts of the paths of files that were skipped for being in a folder `target`.
+    pub(crate) with_target: BTreeSet<String>,
 }
 
 impl Budget {
@@ -215,11 +216,8 @@ impl Job<'_> {
             return Err(Error::Refused(why));
         }
         let path = match inside(name, kind) {
-            Ok(None) => {
-                let is_in_target = name.split(['/', '\\']).any(|it| it == "target");
-                self.budget.has_skipped_target |= is_in_target && kind == Kind::File;
-                return Ok(());
-            }
+            Ok(None) if kind == Kind::File => return self.skip(name),
+            Ok(None) => return Ok(()),
             Ok(Some(_)) if kind == Kind::Link => return self.leave_out(name, true, "is a link"),
             Ok(Some(path)) => self.folder.join(path),
             Err(why) => return self.leave_out(name, false, &why),
@@ -239,6 +237,17 @@ impl Job<'_> {
             ))),
             Err(error) => self.leave_out(name, false, &format!("cannot be unpacked: {error}")),
         }
+    }
+
+    fn skip(&mut self, name: &str) -> Result<(), Error> {
+        let mut parts = name.split(['/', '\\']);
+        let top = parts.clone().next().unwrap_or_default();
+        let is_target = parts.find(|it| SKIPPED.contains(it)) == Some("target");
+        if is_target && self.budget.with_target.insert(top.to_owned()) {
+            // The names take memory.
+            self.budget.charge(8 * top.len() as u64, 1)?;
+        }
+        Ok(())
     }
 
     fn leave_out(&mut self, name: &str, is_link: bool, why: &str) -> Result<(), Error> {

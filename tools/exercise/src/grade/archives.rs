@@ -1,6 +1,6 @@
 //! Unpacks a platform's download and the students' archives, into temporary folders.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File};
 use std::io;
 use std::path::{Path, PathBuf};
@@ -27,7 +27,8 @@ pub(super) struct Download {
     pub(super) folder: TempDir,
     /// Why an upload is incomplete, by its name.
     pub(super) faults: BTreeMap<String, String>,
-    has_skipped_target: bool,
+    /// The uploads in which a folder `target` was skipped.
+    with_target: BTreeSet<String>,
 }
 
 /// Unpacks the submissions if they are a download, and not one student's archive.
@@ -63,7 +64,7 @@ pub(super) fn download(options: &GradeOptions) -> Result<Option<Download>, Failu
     Ok(Some(Download {
         folder,
         faults,
-        has_skipped_target: budget.has_skipped_target,
+        with_target: budget.with_target,
     }))
 }
 
@@ -93,7 +94,16 @@ fn beside(archive: &Path) -> PathBuf {
 /// In a class's folder, a folder beside an upload was probably unpacked by the teacher, perhaps from
 /// an earlier upload. It is left out.
 pub(super) fn open(student: &mut Student<'_>, download: Option<&Download>) -> Result<(), Failure> {
-    student.has_skipped_target = download.is_some_and(|it| it.has_skipped_target);
+    if let Some(Download {
+        folder,
+        with_target,
+        ..
+    }) = download
+    {
+        let mut tops = with_target.iter().map(|it| folder.path().join(it));
+        student.has_skipped_target =
+            tops.any(|top| student.entries.iter().any(|it| it.path.starts_with(&top)));
+    }
     let archives: Vec<_> = student.entries.iter().flat_map(find).collect();
     if archives.is_empty() {
         return Ok(());
@@ -145,7 +155,7 @@ pub(super) fn open(student: &mut Student<'_>, download: Option<&Download>) -> Re
         student.obstacles.extend(note.clone());
         student.unread = student.unread.take().or(note);
     }
-    student.has_skipped_target |= budget.has_skipped_target;
+    student.has_skipped_target |= !budget.with_target.is_empty();
     student.unpacked = Some(place);
     Ok(())
 }

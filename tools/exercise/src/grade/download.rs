@@ -130,15 +130,23 @@ pub(super) fn unknown_partners(list: &ClassList, students: &[Student<'_>]) -> Ve
     unknown.map(|it| format!("{} {advice}", it.id)).collect()
 }
 
-/// In a group assignment of Canvas, finds the rows with a mark that no upload explains. They may be
-/// anybody's partners. Canvas itself can give 0 for missing work.
-pub(super) fn unexplained_marks(list: &ClassList, students: &[Student<'_>]) -> Option<Vec<usize>> {
-    of_canvas_groups(list, students).first()?;
-    let known = students.iter().filter_map(|it| list.old_mark(it.row?));
-    let known: BTreeSet<_> = known.collect();
-    let is_unexplained = |row: &usize| list.old_mark(*row).is_some_and(|it| !known.contains(it));
-    let rows = list.students().map(|it| it.0).filter(is_unexplained);
-    Some(rows.filter(|it| list.keeps_mark(*it, 0.0)).collect())
+/// In a group assignment of Canvas, finds each student's `partners`. Unless the groups are known,
+/// anybody without files may be one.
+pub(super) fn find_partners(list: &ClassList, students: &mut [Student<'_>], has_groups: bool) {
+    let uploads = of_canvas_groups(list, students);
+    if uploads.is_empty() {
+        return;
+    }
+    let known: BTreeSet<_> = students.iter().filter_map(|it| it.row).collect();
+    let rows = list.students().map(|it| it.0);
+    let others: Vec<_> = rows.filter(|it| !known.contains(it)).collect();
+    for (place, student) in students.iter_mut().enumerate() {
+        if student.group.is_some() {
+            student.partners.extend(student.row);
+        } else if !has_groups || uploads.contains(&place) {
+            student.partners.clone_from(&others);
+        }
+    }
 }
 
 /// Marks a group's upload as a draft if any member has not submitted.

@@ -38,6 +38,8 @@ pub(crate) struct Student<'a> {
     pub(super) is_draft: bool,
     /// A number that the members of a group share.
     pub(super) group: Option<usize>,
+    /// The rows to which Canvas may copy a mark. If the group is known, each member lists only their own.
+    pub(super) partners: Vec<usize>,
     /// Whether these files are Moodle's copy of the group's folder.
     pub(super) is_copy: bool,
     /// The note that leaves the group's mark open if this work differs from a partner's.
@@ -50,7 +52,7 @@ pub(crate) struct Student<'a> {
     pub(super) entries: Vec<Entry>,
     /// The folder with the copy that `entries` are in, if the student has archives.
     pub(super) unpacked: Option<TempDir>,
-    /// Whether files of theirs may have been left in an archive's folder `target`.
+    /// Whether a folder `target` was skipped when the student's files were unpacked.
     pub(super) has_skipped_target: bool,
     /// The versions of all answers, in the tasks' order. A starter is one only if there is no other.
     pub(super) versions: Vec<Version<'a>>,

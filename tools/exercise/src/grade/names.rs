@@ -75,7 +75,7 @@ pub(crate) fn archive(name: &str) -> Option<&str> {
 
 /// The note on an archive that [`is_packed`].
 pub(crate) const PACKED: &str = "is an archive of a kind that the grader cannot unpack. Ask for a ZIP \
-                                 archive, or unpack it, such as raft.7z into a folder raft beside it";
+                                 archive, or unpack it where it is: raft.7z goes into a new folder raft";
 
 /// Whether this is an archive that the grader cannot unpack, without a folder of its name beside
 /// it. If unpacking fails, it leaves an empty one.

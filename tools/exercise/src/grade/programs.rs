@@ -259,17 +259,7 @@ impl Programs<'_> {
         if let Some(why) = errors::missing_package(errors, &student.code) {
             return Ok(Some(why));
         }
-        let language = way.answer.and_then(|it| it.form.language());
-        // A script that builds this folder has created it by now.
-        let lacks_target = student.has_skipped_target && !way.folder.join("target").exists();
-        if lacks_target && (language.is_none() || errors.contains("target")) {
-            return Ok(Some(format!(
-                "`{command}` may need the folder `target`, which is skipped in an archive. Ask for a \
-                 script that builds it: {}",
-                errors::quote(errors)
-            )));
-        }
-        let Some(language) = language else {
+        let Some(language) = way.answer.and_then(|it| it.form.language()) else {
             return Ok(None);
         };
         Ok(self.start_solution(language)?.map(|errors| {

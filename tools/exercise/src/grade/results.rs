@@ -6,17 +6,18 @@ use std::fs;
 use std::path::PathBuf;
 use std::time::{Duration, Instant, SystemTime};
 
-use super::class_list::{COPIES, ClassList, Mark, Marks, Source, copy_like};
+use super::class_list::{COPIES, ClassList, Mark, Marks, Source};
 use super::handed_in::{Student, Submissions};
 use super::names::Platform;
 use super::scores::{Score, Scores, State, TaskScore};
-use super::{GradeOptions, csv, download, gradescope, groups, junit, reuse, table};
+use super::{GradeOptions, csv, gradescope, groups, junit, reuse, table};
 use crate::failure::Failure;
 use crate::words::indented;
 use crate::{feedback, progress, say, unpack};
 
 /// The files that grading always writes.
-const FILES: [&str; 3] = ["scores.csv", "scores.json", "junit.xml"];
+const FILES: [&str; 3] = ["scores.csv", SCORES, "junit.xml"];
+const SCORES: &str = "scores.json";
 /// Gradescope's file, which is only for a single student.
 const RESULTS: &str = "results.json";
 
@@ -31,15 +32,16 @@ pub(super) fn is_own(name: &str) -> bool {
         || COPIES.contains(&name)
 }
 
-/// Removes the marks that this run is to replace. If it fails, importing them would undo the changes
-/// that the teacher has made since.
+/// Removes the file to import that the last run wrote. Otherwise, if this run fails, the teacher could
+/// import it and undo later changes in the gradebook.
 pub(super) fn remove_upload(options: &GradeOptions) -> Result<(), Failure> {
-    let is_one_file = options.submissions.is_file() && !unpack::is_zip(&options.submissions);
-    let folder = folder(options, options.is_single || is_one_file);
-    if let Some(list) = &options.class_list
-        && let stale = folder.join(copy_like(list))
+    let folder = folder(options, options.is_single);
+    if options.class_list.is_some()
+        && let Ok(scores) = fs::read(folder.join(SCORES))
+        && let Ok(scores) = serde_json::from_slice::<serde_json::Value>(&scores)
+        && let Some(name) = COPIES.into_iter().find(|it| scores["upload"] == *it)
+        && let stale = folder.join(name)
         && stale.is_file()
-        && folder.join(FILES[0]).exists()
         && !options.is_input(&stale)
     {
         fs::remove_file(&stale).map_err(|error| Failure::file("delete", &stale, &error))?;
@@ -112,14 +114,15 @@ pub(super) fn prepare(all: &mut Submissions<'_>, options: &GradeOptions) -> Resu
 }
 
 fn folder(options: &GradeOptions, is_single: bool) -> PathBuf {
-    let mut name = (options.submissions.file_stem().unwrap_or_default()).to_owned();
+    let path = &options.submissions;
+    let mut name = path.file_stem().unwrap_or_default().to_owned();
     name.push("-marks");
     match &options.out {
         Some(out) => out.clone(),
+        None if !is_single && unpack::is_zip(path) && !path.is_dir() => path.with_file_name(name),
         // The student's folder is only read.
-        None if is_single => PathBuf::new(),
-        None if options.submissions.is_file() => options.submissions.with_file_name(name),
-        None => options.submissions.clone(),
+        None if is_single || path.is_file() => PathBuf::new(),
+        None => path.clone(),
     }
 }
 
@@ -138,6 +141,7 @@ pub(super) fn grade_class<'a>(
         is_complete: false,
         limit: options.limit.as_secs(),
         notes: [&all.problems[..], &all.notes].concat(),
+        upload: all.list.as_ref().map(ClassList::name_of_copy),
         students: Vec::new(),
     };
     if all.is_single {
@@ -305,19 +309,12 @@ fn marks(
     scores: &Scores,
     options: &GradeOptions,
 ) -> Marks {
-    let unexplained = download::unexplained_marks(list, &all.students);
     let (mut marks, mut scores) = (Marks::new(), scores.students.iter());
     for members in groups::each(&all.students) {
         let score = scores.nth(members.len() - 1);
-        let rows: Vec<_> = members.iter().filter_map(|it| it.row).collect();
-        let partners = (unexplained.as_ref()).map(|it| members[0].group.map_or(it, |_| &rows));
-        let is_at_risk = |share| {
-            partners
-                .into_iter()
-                .flatten()
-                .any(|it| list.keeps_mark(*it, share))
-        };
-        for &row in &rows {
+        let partners = members.iter().flat_map(|it| &it.partners);
+        let is_at_risk = |share| partners.clone().any(|it| list.keeps_mark(*it, share));
+        for row in members.iter().filter_map(|it| it.row) {
             let mut own = members
                 .iter()
                 .filter(|it| all.has_shared_status || it.row.is_none_or(|it| it == row));

@@ -34,6 +34,9 @@ pub(crate) struct Scores {
     pub(crate) limit: u64,
     /// Notes on the whole class, and on files that belong to no student.
     pub(crate) notes: Vec<String>,
+    /// The name of the file to import, if there is a class list.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) upload: Option<&'static str>,
     pub(crate) students: Vec<Score>,
 }
 

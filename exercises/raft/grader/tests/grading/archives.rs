@@ -242,21 +242,29 @@ fn a_link_leaves_failures_open_unless_it_leads_to_a_tool() {
 }
 
 #[test]
-fn a_script_that_needs_a_skipped_folder_gets_no_zero() {
+fn a_program_that_may_need_a_skipped_folder_gets_no_zero() {
     let teacher = Teacher::of(&[]);
-    for (name, script) in [
-        ("anna", ". ./start.sh 2>/dev/null"),
-        ("ben", "mkdir -p target/out && exit 1"),
-    ] {
-        let files = [
-            ("run.sh", script),
-            ("start.sh", "cd target && . out/engine"),
-            ("target/out/engine", QUITS),
-        ];
-        teacher.write(&format!("class/{name}.zip"), zip(&files));
-    }
-    let says = ["anna ?", "may need the folder `target`", "ben !"];
-    teacher.expect(teacher.command("class", &[]), 1, &says);
+    let archive = |script| zip(&[("run.sh", script), ("target/engine", QUITS)]);
+    let uploads = [
+        ("anna_1_11_a.zip", archive("cd target && . ./engine")),
+        // This one starts another engine instead.
+        ("ben_2_12_a.zip", archive(QUITS)),
+        ("Cy_3_assignsubmission_file/run.sh", "exit 1".into()),
+        ("Cy_3_assignsubmission_file/target/engine", QUITS.into()),
+        (
+            "dora_4_14_a.zip",
+            zip(&[("run.sh", "exit 1"), (".git/target/a", "")]),
+        ),
+    ];
+    teacher.write("all.zip", zip(&uploads));
+    let says = [
+        "anna ?",
+        "ben ?",
+        "Cy ?",
+        "dora !",
+        "may need the folder `target`",
+    ];
+    teacher.expect(teacher.command("all.zip", &[]), 1, &says);
 }
 
 #[test]

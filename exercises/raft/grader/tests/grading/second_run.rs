@@ -102,18 +102,38 @@ fn blackboards_cell_with_a_letter_or_a_word_can_be_a_mark() {
 }
 
 #[test]
+fn in_a_translated_list_a_word_among_marks_is_not_overwritten() {
+    let (list, pattern) = PLATFORMS[2];
+    let list = list.replace("Last Name,First Name", "Nachname,Vorname");
+    let teacher = Teacher::of(&[]);
+    teacher.write("a.zip", zip(&uploads(pattern)));
+    let marks = ["Bestanden", "0", "0"];
+    teacher.write("list.csv", with(&list, marks));
+    let grader = teacher.command("a.zip", &["--class-list=list.csv"]);
+    teacher.expect(grader, 1, &["1 NO MARK", "a mark or a status"]);
+    assert_eq!(teacher.read("upload.csv"), with(&list, marks));
+    let grader = teacher.command("a.zip", &["--class-list=list.csv", "--replace"]);
+    teacher.expect(grader, 0, &[]);
+    assert_eq!(teacher.read("upload.csv"), with(&list, ["0"; 3]));
+}
+
+#[test]
 fn canvas_gets_no_mark_that_it_could_copy_over_a_partners() {
     let teacher = Teacher::of(&[]);
     let list = format!("{}Dora,4,A,@\n", PLATFORMS[0].0);
     teacher.write("groups.csv", "Anna,Ben\nCy,Dora\n");
+    teacher.write("part.csv", "Cy,Dora\n");
     let (plain, known) = (&[][..], &["--groups=groups.csv"][..]);
     // Anna and Cy upload. The last value has the students who get a new mark.
     for (name, marks, options, code, filled) in [
         ("red", ["", "14", ""], plain, 1, ""),
         ("red", ["", "14", ""], known, 1, "Cy Dora"),
         ("red", ["", "14", ""], &["--replace"], 0, "Anna Cy"),
-        // Ben has Anna's mark, or a 0 for missing work.
-        ("red", ["14", "14", ""], plain, 1, "Cy"),
+        // Ben's mark need not come from Anna's upload.
+        ("red", ["14", "14", ""], plain, 1, ""),
+        ("red", ["14", "14", ""], known, 1, "Cy Dora"),
+        ("red", ["", "14", ""], &["--groups=part.csv"], 1, "Cy Dora"),
+        // It equals the new marks.
         ("red", ["", "0", ""], plain, 0, "Anna Cy"),
         // This is not a group assignment.
         ("annacy", ["", "14", ""], known, 1, "Anna Cy Dora"),
@@ -134,22 +154,23 @@ fn canvas_gets_no_mark_that_it_could_copy_over_a_partners() {
 }
 
 #[test]
-fn a_refused_run_leaves_no_earlier_marks_to_import_and_keeps_the_class_list() {
+fn a_refused_run_leaves_no_earlier_marks_to_import_and_keeps_other_files() {
     let (list, pattern) = PLATFORMS[0];
     let teacher = Teacher::of(&[]);
     teacher.write("a.zip", zip(&uploads(pattern)));
-    teacher.write("list.csv", with(list, [""; 3]));
+    // Canvas gets upload.csv, whatever the list's extension.
+    teacher.write("list.txt", with(list, [""; 3]));
+    teacher.write("upload.txt", "the teacher's own");
     let grade = |options: &[&str], code| {
         teacher.expect(teacher.command("a.zip", options), code, &[]);
         teacher.path("upload.csv").exists()
     };
-    teacher.write("upload.xls", "the teacher's own");
     for wrong in ["--column=Quiz", "--groups=lost.csv"] {
-        assert!(grade(&["--class-list=list.csv"], 0));
+        assert!(grade(&["--class-list=list.txt"], 0));
         assert!(grade(&["--class-list=upload.csv"], 1));
-        assert!(!grade(&["--class-list=list.csv", wrong], 1));
+        assert!(!grade(&["--class-list=list.txt", wrong], 1));
     }
-    assert!(teacher.path("upload.xls").exists());
+    assert!(teacher.path("upload.txt").exists());
 }
 
 #[test]

@@ -55,13 +55,6 @@ pub(super) fn read<T>(
     parse(&file).map_err(failed)
 }
 
-/// The name of the copy that has the extension of this `list`.
-pub(super) fn copy_like(list: &Path) -> &'static str {
-    let extension = list.extension().map(OsStr::to_ascii_lowercase);
-    let is_alike = |it: &&str| Path::new(it).extension() == extension.as_deref();
-    COPIES.into_iter().find(is_alike).unwrap_or(COPIES[0])
-}
-
 impl ClassList {
     pub(super) fn read(path: &Path, options: &GradeOptions) -> Result<Self, Failure> {
         let mut list = read(path, |it| Self::parse(path, it, options.column.as_deref()))?;
@@ -131,10 +124,10 @@ impl ClassList {
     }
 
     pub(super) fn name_of_copy(&self) -> &'static str {
-        match self.layout.platform {
-            Platform::Canvas => COPIES[0],
-            _ => copy_like(&self.path),
-        }
+        let extension = self.path.extension().map(OsStr::to_ascii_lowercase);
+        let extension = extension.filter(|_| self.layout.platform != Platform::Canvas);
+        let is_alike = |it: &&str| Path::new(it).extension() == extension.as_deref();
+        COPIES.into_iter().find(is_alike).unwrap_or(COPIES[0])
     }
 
     /// Each student's row, with its number and the student's id.

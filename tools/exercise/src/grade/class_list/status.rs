@@ -1,6 +1,6 @@
 //! What a class list says about each student's submission.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::{ClassList, layout, moodle};
 use crate::grade::names::Platform;
@@ -23,6 +23,10 @@ pub(super) enum Status {
     Awaiting,
 }
 
+fn is_known(state: &str) -> bool {
+    SUBMITTED.contains(&state) || NOT_SUBMITTED.contains(&state)
+}
+
 impl ClassList {
     /// The platform's words for a row's status, without additions such as " - 2 days late".
     pub(super) fn state(&self, row: usize) -> &str {
@@ -33,9 +37,8 @@ impl ClassList {
                 let words = cell.split(|it: char| it == '(' || it.is_numeric()).next();
                 // A teacher may have typed a mark such as `B+` or `Pass`.
                 let is_state = |it: &&str| {
-                    let is_known = SUBMITTED.contains(it) || NOT_SUBMITTED.contains(it);
                     let is_word = it.matches(char::is_alphabetic).count() > 1;
-                    is_known || is_word && !self.layout.is_english && !layout::is_excused(it)
+                    is_known(it) || is_word && !self.layout.is_english && !layout::is_excused(it)
                 };
                 words.map(str::trim).filter(is_state).unwrap_or("")
             }
@@ -90,6 +93,26 @@ impl ClassList {
         let rows = self.students().map(|it| it.0).filter(is_submitted);
         let is_known = words.iter().any(|it| SUBMITTED.contains(it));
         (rows.collect(), words.len() > 1 && !is_known)
+    }
+
+    /// The rows of a translated Blackboard list whose word may be a typed mark. A word passes for a
+    /// status only if more of the `uploads` have it than have a mark.
+    pub(super) fn unclear(&self, uploads: &BTreeSet<usize>) -> BTreeSet<usize> {
+        if self.layout.platform != Platform::Blackboard || self.replaces_marks {
+            return BTreeSet::new();
+        }
+        let mut counts = BTreeMap::<_, usize>::new();
+        for &row in uploads {
+            if !self.state(row).is_empty() || self.old_mark(row).is_some() {
+                *counts.entry(self.state(row)).or_default() += 1;
+            }
+        }
+        let is_unclear = |row: &usize| {
+            let word = self.state(*row);
+            let is_bare = !word.is_empty() && self.old_mark(*row).is_none();
+            is_bare && !is_known(word) && counts.get(word) <= counts.get("")
+        };
+        self.students().map(|it| it.0).filter(is_unclear).collect()
     }
 
     /// The rows whose marks Moodle may skip. If "Grade can be changed" has two unknown words, either

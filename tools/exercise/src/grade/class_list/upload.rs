@@ -60,8 +60,10 @@ const PARTNER: &str =
     "no files of their own (in a group assignment, Canvas gives them the group's mark)";
 const UNGROUPED: &str = "in Moodle's default group, whose files do not say who wrote them. Ask, and \
                          enter the marks by hand";
-const WITHHELD: &str = "Canvas could copy it over a partner's mark. Give Canvas's export of the \
-                        groups to --groups, or check the group's marks by hand";
+const WITHHELD: &str = "because Canvas could copy the new mark over a partner's. Give Canvas's export \
+                        of the groups to --groups, or check the group's marks by hand";
+const UNCLEAR: &str = "the word in the cell may be a mark or a status. Download the list in English, \
+                       or look at the cell in Blackboard";
 
 impl ClassList {
     pub(crate) fn old_mark(&self, row: usize) -> Option<&str> {
@@ -92,8 +94,9 @@ impl ClassList {
     pub(crate) fn fill(&self, marks: &Marks) -> Upload {
         let column = self.assignment.column;
         let uploads = marks.iter().filter(|it| it.1.0 == Source::Platform);
-        let (submitted, is_in_doubt) = self.submitted(&uploads.map(|it| *it.0).collect());
-        let locked = self.locked();
+        let uploads = uploads.map(|it| *it.0).collect();
+        let (submitted, is_in_doubt) = self.submitted(&uploads);
+        let (locked, unclear) = (self.locked(), self.unclear(&uploads));
         let (mut cells, mut marked, mut others) = (BTreeMap::new(), 0, 0);
         let [mut changes, mut left, mut unchanged] = [const { BTreeMap::<_, Vec<_>>::new() }; 3];
         let (mut kept, mut had) = (Vec::new(), 0);
@@ -108,6 +111,7 @@ impl ClassList {
                 _ if is_in_doubt && is_submitted => (&mut left, IN_DOUBT),
                 Some((_, Mark::NotGraded)) => (&mut left, "not graded"),
                 Some((_, Mark::Withheld)) => (&mut left, WITHHELD),
+                Some((_, Mark::Share(..))) if unclear.contains(&at) => (&mut left, UNCLEAR),
                 Some((source, Mark::Share(share, summary)))
                     if *source != Source::Partner || !is_submitted =>
                 {
