@@ -102,8 +102,8 @@ pub(super) fn letters(name: &str) -> String {
     names::words(&names::in_file(name)).concat().to_lowercase()
 }
 
-/// Finds the uploads that Canvas named after groups. There are none if most have their sender's name.
-pub(super) fn of_canvas_groups(list: &ClassList, students: &[Student<'_>]) -> Vec<usize> {
+/// Splits Canvas's uploads into those that have their sender's name, and the others.
+fn by_canvas_name(list: &ClassList, students: &[Student<'_>]) -> (Vec<usize>, Vec<usize>) {
     let is_personal = |it: &usize| {
         let Student { name, row, .. } = &students[*it];
         let own = row.map_or_default(|row| list.name(row));
@@ -112,7 +112,12 @@ pub(super) fn of_canvas_groups(list: &ClassList, students: &[Student<'_>]) -> Ve
             .all(|it| letters(name).contains(&letters(it)))
     };
     let uploads = (0..students.len()).filter(|it| students[*it].platform == Some(Platform::Canvas));
-    let (personal, mut others): (Vec<_>, Vec<_>) = uploads.partition(is_personal);
+    uploads.partition(is_personal)
+}
+
+/// Finds the uploads that Canvas named after groups. There are none if most have their sender's name.
+pub(super) fn of_canvas_groups(list: &ClassList, students: &[Student<'_>]) -> Vec<usize> {
+    let (personal, mut others) = by_canvas_name(list, students);
     if others.len() < personal.len() {
         others.clear();
     }
@@ -130,22 +135,23 @@ pub(super) fn unknown_partners(list: &ClassList, students: &[Student<'_>]) -> Ve
     unknown.map(|it| format!("{} {advice}", it.id)).collect()
 }
 
-/// In a group assignment of Canvas, finds each student's `partners`. Unless the groups are known,
-/// anybody without files may be one.
-pub(super) fn find_partners(list: &ClassList, students: &mut [Student<'_>], has_groups: bool) {
-    let uploads = of_canvas_groups(list, students);
-    if uploads.is_empty() {
-        return;
-    }
-    let known: BTreeSet<_> = students.iter().filter_map(|it| it.row).collect();
+/// Sets the `partners` of Canvas's uploads. If one lacks its sender's name and its group is unknown,
+/// anybody who has neither an upload nor a group may be in it.
+pub(super) fn find_partners(list: &ClassList, students: &mut [Student<'_>]) {
+    let is_placed = |it: &&Student<'_>| it.platform.is_some() || it.group.is_some();
+    let placed = students.iter().filter(is_placed).filter_map(|it| it.row);
+    let placed: BTreeSet<_> = placed.collect();
     let rows = list.students().map(|it| it.0);
-    let others: Vec<_> = rows.filter(|it| !known.contains(it)).collect();
-    for (place, student) in students.iter_mut().enumerate() {
-        if student.group.is_some() {
-            student.partners.extend(student.row);
-        } else if !has_groups || uploads.contains(&place) {
-            student.partners.clone_from(&others);
-        }
+    let others: Vec<_> = rows.filter(|it| !placed.contains(it)).collect();
+    let (personal, unnamed) = by_canvas_name(list, students);
+    for &upload in personal.iter().chain(&unnamed) {
+        let members = students
+            .iter()
+            .filter(|it| it.works_with(&students[upload]));
+        students[upload].partners = match students[upload].group {
+            None if unnamed.contains(&upload) => others.clone(),
+            _ => members.filter_map(|it| it.row).collect(),
+        };
     }
 }
 

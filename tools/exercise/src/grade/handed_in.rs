@@ -38,7 +38,7 @@ pub(crate) struct Student<'a> {
     pub(super) is_draft: bool,
     /// A number that the members of a group share.
     pub(super) group: Option<usize>,
-    /// The rows to which Canvas may copy a mark. If the group is known, each member lists only their own.
+    /// The rows to which Canvas may copy the mark for this upload.
     pub(super) partners: Vec<usize>,
     /// Whether these files are Moodle's copy of the group's folder.
     pub(super) is_copy: bool,
@@ -145,6 +145,11 @@ impl<'a> Student<'a> {
     /// The answers to the course.
     pub(super) fn engines(&self) -> impl Iterator<Item = &Answer<'a>> {
         self.answers().filter(|it| it.task.is_stage())
+    }
+
+    /// Whether there is an engine that the grader compiles itself.
+    pub(super) fn has_engine_in_rust(&self) -> bool {
+        (self.engines()).any(|it| it.is_begun() && matches!(it.form, engines::Form::Rust))
     }
 }
 

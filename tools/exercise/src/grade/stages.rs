@@ -22,8 +22,8 @@ use crate::text;
 pub(super) const LIMIT_FACTOR: u32 = 60;
 /// What remains in `results.json` if grading never gets to the end of a stage.
 const STOPPED: &str = "grading was stopped, or ran out of time, before this stage ended";
-const SKIPPED: &str = "the engine earns nothing, but it may need the folder `target`, which is skipped \
-                       in an archive. If it does not, enter 0 by hand";
+pub(super) const SKIPPED: &str = "the engine may need the folder `target`, which is skipped in an \
+                                  archive. Ask for a script that builds it, or mark it by hand";
 
 /// The stages to grade.
 pub(crate) struct Stages<'a> {
@@ -136,8 +136,8 @@ impl<'a> Stages<'a> {
             best.notes
                 .extend(graded.notes.iter().map(|note| format!("{prefix}{note}")));
         }
-        let is_program = !all.iter().flatten().any(|it| matches!(it.form, Form::Rust));
-        if is_program && student.has_skipped_target && best.tasks.iter().all(|it| it.held == 0) {
+        let is_zero = best.tasks.iter().all(|it| it.held == 0);
+        if is_zero && student.has_skipped_target && !student.has_engine_in_rust() {
             let was_run = |it: &&mut TaskScore| matches!(it.state, State::Tried | State::Broken);
             for task in best.tasks.iter_mut().filter(was_run) {
                 task.doubt_failures(|_| Some(SKIPPED.to_owned()));

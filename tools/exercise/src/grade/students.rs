@@ -73,7 +73,7 @@ pub(super) fn find(
     if let Some(list) = class.list {
         download::find_drafts_of_groups(list, &mut students);
         download::prefer_mail_of_groups(&mut students);
-        download::find_partners(list, &mut students, options.groups.is_some());
+        download::find_partners(list, &mut students);
         (class.problems).extend(download::unknown_partners(list, &students));
     }
     tell_apart(&mut students);

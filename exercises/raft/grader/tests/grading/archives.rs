@@ -268,6 +268,25 @@ fn a_program_that_may_need_a_skipped_folder_gets_no_zero() {
 }
 
 #[test]
+fn an_older_engine_does_not_stand_in_for_one_in_a_skipped_folder() {
+    if needs::program("python3").is_none() {
+        return;
+    }
+    let (teacher, older) = (Teacher::of(&[]), super::wrong());
+    let files = [
+        ("run.sh", "cd target && . ./engine"),
+        ("target/engine", QUITS),
+        ("raft.py", &older),
+    ];
+    teacher.write("class/anna.zip", zip(&files));
+    teacher.expect(
+        teacher.command("class", &[]),
+        1,
+        &["may need the folder `target`"],
+    );
+}
+
+#[test]
 fn added_work_takes_the_place_only_of_an_upload_without_code() {
     let teacher = Teacher::of(&[]);
     teacher.write("mail/Anna/run.sh", QUITS);

@@ -106,7 +106,7 @@ fn in_a_translated_list_a_word_among_marks_is_not_overwritten() {
     let (list, pattern) = PLATFORMS[2];
     let list = list.replace("Last Name,First Name", "Nachname,Vorname");
     let teacher = Teacher::of(&[]);
-    teacher.write("a.zip", zip(&uploads(pattern)));
+    teacher.write("a.zip", zip(&uploads(pattern)[..1]));
     let marks = ["Bestanden", "0", "0"];
     teacher.write("list.csv", with(&list, marks));
     let grader = teacher.command("a.zip", &["--class-list=list.csv"]);
@@ -135,8 +135,9 @@ fn canvas_gets_no_mark_that_it_could_copy_over_a_partners() {
         ("red", ["", "14", ""], &["--groups=part.csv"], 1, "Cy Dora"),
         // It equals the new marks.
         ("red", ["", "0", ""], plain, 0, "Anna Cy"),
-        // This is not a group assignment.
-        ("annacy", ["", "14", ""], known, 1, "Anna Cy Dora"),
+        // These may be individuals, or groups that are named after their members.
+        ("annacy", ["", "14", ""], plain, 0, "Anna Cy"),
+        ("annacy", ["", "14", ""], known, 1, "Cy Dora"),
     ] {
         let names = [1, 3].map(|id| (format!("{name}{id}_{id}_50_run.sh"), QUITS));
         teacher.write("a.zip", zip(&names));
@@ -149,6 +150,28 @@ fn canvas_gets_no_mark_that_it_could_copy_over_a_partners() {
             Vec::from_iter(rows).join(" "),
             filled,
             "{marks:?} {options:?}"
+        );
+    }
+}
+
+#[test]
+fn on_canvas_a_pair_among_individuals_is_protected_too() {
+    let teacher = Teacher::of(&[]);
+    let names = ["red_1_5_run.sh", "cy_3_6_run.sh", "dora_4_7_run.sh"];
+    teacher.write("a.zip", zip(&names.map(|it| (it, QUITS))));
+    teacher.write(
+        "list.csv",
+        with(PLATFORMS[0].0, ["", "14", ""]) + "Dora,4,A,\n",
+    );
+    teacher.write("groups.csv", "Anna,Ben\n");
+    teacher.write("mail/Ben/run.sh", QUITS);
+    for more in [&[][..], &["--groups=groups.csv"], &["--add=mail"]] {
+        let options = [&["--class-list=list.csv"], more].concat();
+        teacher.expect(teacher.command("a.zip", &options), 1, &["by hand: Anna 1"]);
+        assert!(
+            teacher
+                .read("upload.csv")
+                .ends_with("20\nCy,3,A,0\nDora,4,A,0\n")
         );
     }
 }

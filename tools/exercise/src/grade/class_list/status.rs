@@ -96,21 +96,21 @@ impl ClassList {
     }
 
     /// The rows of a translated Blackboard list whose word may be a typed mark. A word passes for a
-    /// status only if more of the `uploads` have it than have a mark.
+    /// status only if more of the `uploads` have it than students have a mark.
     pub(super) fn unclear(&self, uploads: &BTreeSet<usize>) -> BTreeSet<usize> {
         if self.layout.platform != Platform::Blackboard || self.replaces_marks {
             return BTreeSet::new();
         }
         let mut counts = BTreeMap::<_, usize>::new();
         for &row in uploads {
-            if !self.state(row).is_empty() || self.old_mark(row).is_some() {
-                *counts.entry(self.state(row)).or_default() += 1;
-            }
+            *counts.entry(self.state(row)).or_default() += 1;
         }
+        let has_mark = |row: &usize| self.state(*row).is_empty() && self.old_mark(*row).is_some();
+        let marked = self.students().map(|it| it.0).filter(has_mark).count();
         let is_unclear = |row: &usize| {
             let word = self.state(*row);
             let is_bare = !word.is_empty() && self.old_mark(*row).is_none();
-            is_bare && !is_known(word) && counts.get(word) <= counts.get("")
+            is_bare && !is_known(word) && counts.get(word).is_none_or(|it| *it <= marked)
         };
         self.students().map(|it| it.0).filter(is_unclear).collect()
     }

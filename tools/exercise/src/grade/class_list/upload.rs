@@ -50,8 +50,8 @@ pub(crate) struct Upload {
     pub(crate) is_complete: bool,
 }
 
-const KEPT: &str = "KEPT, the list already has another mark. Change those that are outdated by hand, \
-                    or add --replace to overwrite all of them";
+const KEPT: &str = "KEPT, the list already has another mark. After the import, change the outdated \
+                    ones by hand. Or add --replace to overwrite all of them";
 const ZERO: &str = "Moodle 5.3 does not import a 0, so enter it by hand for";
 const UNSUBMITTED: &str = "has files, but they or a partner have not submitted. If that has changed, \
                            download both again";
