@@ -135,21 +135,29 @@ pub(super) fn unknown_partners(list: &ClassList, students: &[Student<'_>]) -> Ve
     unknown.map(|it| format!("{} {advice}", it.id)).collect()
 }
 
-/// Sets the `partners` of Canvas's uploads. If one lacks its sender's name and its group is unknown,
-/// anybody who has neither an upload nor a group may be in it.
+/// On Canvas, sets the students' `partners`. Without a known group, the sender of an upload with
+/// another name may work with anybody who has no upload, and mailed work may be any such group's.
 pub(super) fn find_partners(list: &ClassList, students: &mut [Student<'_>]) {
-    let is_placed = |it: &&Student<'_>| it.platform.is_some() || it.group.is_some();
-    let placed = students.iter().filter(is_placed).filter_map(|it| it.row);
-    let placed: BTreeSet<_> = placed.collect();
-    let rows = list.students().map(|it| it.0);
-    let others: Vec<_> = rows.filter(|it| !placed.contains(it)).collect();
-    let (personal, unnamed) = by_canvas_name(list, students);
-    for &upload in personal.iter().chain(&unnamed) {
-        let members = students
-            .iter()
-            .filter(|it| it.works_with(&students[upload]));
-        students[upload].partners = match students[upload].group {
-            None if unnamed.contains(&upload) => others.clone(),
+    let (personal, renamed) = by_canvas_name(list, students);
+    if personal.is_empty() && renamed.is_empty() {
+        return;
+    }
+    let rows_except = |is_placed: &dyn Fn(usize) -> bool| -> Vec<usize> {
+        let placed =
+            (0..students.len()).filter(|it| is_placed(*it) || students[*it].group.is_some());
+        let placed: BTreeSet<_> = placed.filter_map(|it| students[it].row).collect();
+        let rows = list.students().map(|it| it.0);
+        rows.filter(|it| !placed.contains(it)).collect()
+    };
+    let of_upload = rows_except(&|it| students[it].platform.is_some());
+    let of_mail = rows_except(&|it| personal.contains(&it));
+    let has_unknown_groups = renamed.iter().any(|it| students[*it].group.is_none());
+    for place in 0..students.len() {
+        let student = &students[place];
+        let members = students.iter().filter(|it| it.works_with(student));
+        students[place].partners = match student.group {
+            None if renamed.contains(&place) => of_upload.clone(),
+            None if has_unknown_groups && student.is_mail() => of_mail.clone(),
             _ => members.filter_map(|it| it.row).collect(),
         };
     }

@@ -38,7 +38,7 @@ pub(crate) struct Student<'a> {
     pub(super) is_draft: bool,
     /// A number that the members of a group share.
     pub(super) group: Option<usize>,
-    /// The rows to which Canvas may copy the mark for this upload.
+    /// The rows to which Canvas may copy the mark for this work.
     pub(super) partners: Vec<usize>,
     /// Whether these files are Moodle's copy of the group's folder.
     pub(super) is_copy: bool,

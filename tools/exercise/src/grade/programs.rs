@@ -188,10 +188,9 @@ impl Programs<'_> {
             let Some(errors) = errors else {
                 return self.score(project, way, ways, student).map(Some);
             };
-            // The next way may start an older engine. A script that builds `target` has created it.
+            // The next way may start an older engine.
             let is_script = way.answer.is_some_and(|it| matches!(it.form, Form::Script));
-            let lacks_target = student.has_skipped_target && !way.folder.join("target").exists();
-            if is_script && lacks_target && !student.has_engine_in_rust() {
+            if is_script && student.has_skipped_target && !student.has_engine_in_rust() {
                 return Err(Failure::Failed(stages::SKIPPED.to_owned()));
             }
             // Tracebacks name files in the copy.

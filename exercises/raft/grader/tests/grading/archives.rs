@@ -274,7 +274,7 @@ fn an_older_engine_does_not_stand_in_for_one_in_a_skipped_folder() {
     }
     let (teacher, older) = (Teacher::of(&[]), super::wrong());
     let files = [
-        ("run.sh", "cd target && . ./engine"),
+        ("run.sh", "mkdir -p target; cd target && . ./engine"),
         ("target/engine", QUITS),
         ("raft.py", &older),
     ];

@@ -174,6 +174,17 @@ fn on_canvas_a_pair_among_individuals_is_protected_too() {
                 .ends_with("20\nCy,3,A,0\nDora,4,A,0\n")
         );
     }
+    // Here the uploader has the mark, and the partner has mailed work.
+    teacher.write(
+        "list.csv",
+        with(PLATFORMS[0].0, ["14", "", ""]) + "Dora,4,A,\n",
+    );
+    let grader = teacher.command("a.zip", &["--class-list=list.csv", "--add=mail"]);
+    teacher.expect(grader, 1, &["by hand: Ben 2"]);
+    // Neither has uploaded.
+    teacher.write("a.zip", zip(&[(names[1], QUITS)]));
+    let options = ["--class-list=list.csv", "--add=mail", "--groups=groups.csv"];
+    teacher.expect(teacher.command("a.zip", &options), 1, &["by hand: Ben 2"]);
 }
 
 #[test]

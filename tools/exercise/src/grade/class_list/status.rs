@@ -96,7 +96,7 @@ impl ClassList {
     }
 
     /// The rows of a translated Blackboard list whose word may be a typed mark. A word passes for a
-    /// status only if more of the `uploads` have it than students have a mark.
+    /// status only if the `uploads` with it outnumber the marks and the uploads without a word.
     pub(super) fn unclear(&self, uploads: &BTreeSet<usize>) -> BTreeSet<usize> {
         if self.layout.platform != Platform::Blackboard || self.replaces_marks {
             return BTreeSet::new();
@@ -105,12 +105,14 @@ impl ClassList {
         for &row in uploads {
             *counts.entry(self.state(row)).or_default() += 1;
         }
-        let has_mark = |row: &usize| self.state(*row).is_empty() && self.old_mark(*row).is_some();
-        let marked = self.students().map(|it| it.0).filter(has_mark).count();
+        let is_other = |row: &usize| {
+            self.state(*row).is_empty() && (uploads.contains(row) || self.old_mark(*row).is_some())
+        };
+        let others = self.students().map(|it| it.0).filter(is_other).count();
         let is_unclear = |row: &usize| {
             let word = self.state(*row);
             let is_bare = !word.is_empty() && self.old_mark(*row).is_none();
-            is_bare && !is_known(word) && counts.get(word).is_none_or(|it| *it <= marked)
+            is_bare && !is_known(word) && counts.get(word).is_none_or(|it| *it <= others)
         };
         self.students().map(|it| it.0).filter(is_unclear).collect()
     }

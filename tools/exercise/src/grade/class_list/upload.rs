@@ -61,7 +61,8 @@ const PARTNER: &str =
 const UNGROUPED: &str = "in Moodle's default group, whose files do not say who wrote them. Ask, and \
                          enter the marks by hand";
 const WITHHELD: &str = "because Canvas could copy the new mark over a partner's. Give Canvas's export \
-                        of the groups to --groups, or check the group's marks by hand";
+                        of the groups to --groups. If you did, or there are no groups, settle these \
+                        marks by hand";
 const UNCLEAR: &str = "the word in the cell may be a mark or a status. Download the list in English, \
                        or look at the cell in Blackboard";
 
