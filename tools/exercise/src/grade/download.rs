@@ -135,13 +135,15 @@ pub(super) fn unknown_partners(list: &ClassList, students: &[Student<'_>]) -> Ve
     unknown.map(|it| format!("{} {advice}", it.id)).collect()
 }
 
-/// On Canvas, sets the students' `partners`. Without a known group, the sender of an upload with
-/// another name may work with anybody who has no upload, and mailed work may be any such group's.
+/// Sets each student's `partners`: the rows to which Canvas may copy their mark.
+///
+/// These are the members of their group, if it is known. Otherwise, an upload that lacks its
+/// sender's name may be shared with anybody who uploaded nothing, and mail may be from that group.
 pub(super) fn find_partners(list: &ClassList, students: &mut [Student<'_>]) {
-    let (personal, renamed) = by_canvas_name(list, students);
-    if personal.is_empty() && renamed.is_empty() {
+    if !list.is_canvas() {
         return;
     }
+    let (personal, renamed) = by_canvas_name(list, students);
     let rows_except = |is_placed: &dyn Fn(usize) -> bool| -> Vec<usize> {
         let placed =
             (0..students.len()).filter(|it| is_placed(*it) || students[*it].group.is_some());

@@ -115,6 +115,12 @@ fn in_a_translated_list_a_word_among_marks_is_not_overwritten() {
     let grader = teacher.command("a.zip", &["--class-list=list.csv", "--replace"]);
     teacher.expect(grader, 0, &[]);
     assert_eq!(teacher.read("upload.csv"), with(&list, ["0"; 3]));
+    // Uploads with empty cells count against the word too.
+    teacher.write("a.zip", zip(&uploads(pattern)));
+    teacher.write("list.csv", with(&list, ["Bestanden", "", ""]));
+    let grader = teacher.command("a.zip", &["--class-list=list.csv"]);
+    teacher.expect(grader, 1, &["a mark or a status"]);
+    assert!(teacher.read("upload.csv").contains("Anna,1,Bestanden"));
 }
 
 #[test]
@@ -185,6 +191,9 @@ fn on_canvas_a_pair_among_individuals_is_protected_too() {
     teacher.write("a.zip", zip(&[(names[1], QUITS)]));
     let options = ["--class-list=list.csv", "--add=mail", "--groups=groups.csv"];
     teacher.expect(teacher.command("a.zip", &options), 1, &["by hand: Ben 2"]);
+    // Nobody has.
+    let options = ["--class-list=list.csv", "--groups=groups.csv"];
+    teacher.expect(teacher.command("mail", &options), 1, &["by hand: Ben 2"]);
 }
 
 #[test]

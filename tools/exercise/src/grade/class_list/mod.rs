@@ -109,6 +109,10 @@ impl ClassList {
         &self.sheet.rows[self.layout.header].cells
     }
 
+    pub(super) fn is_canvas(&self) -> bool {
+        self.layout.platform == Platform::Canvas
+    }
+
     pub(super) fn is_moodle(&self) -> bool {
         self.layout.platform == Platform::Moodle
     }
