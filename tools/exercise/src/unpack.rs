@@ -83,8 +83,8 @@ pub(crate) struct Budget {
     files: usize,
     scanned: u64,
     seen: u64,
-    /// The first parts of the paths of files that were skipped for being in a folder `target`.
-    pub(crate) with_target: BTreeSet<String>,
+    /// The folders in which a folder `target` with files was skipped.
+    pub(crate) with_target: BTreeSet<PathBuf>,
 }
 
 impl Budget {
@@ -240,12 +240,12 @@ impl Job<'_> {
     }
 
     fn skip(&mut self, name: &str) -> Result<(), Error> {
-        let mut parts = name.split(['/', '\\']);
-        let top = parts.clone().next().unwrap_or_default();
-        let is_target = parts.find(|it| SKIPPED.contains(it)) == Some("target");
-        if is_target && self.budget.with_target.insert(top.to_owned()) {
+        let parts = name.split(['/', '\\']);
+        let is_target = parts.clone().find(|it| SKIPPED.contains(it)) == Some("target");
+        let folder = parts.take_while(|it| *it != "target");
+        if is_target && self.budget.with_target.insert(folder.collect()) {
             // The names take memory.
-            self.budget.charge(8 * top.len() as u64, 1)?;
+            self.budget.charge(8 * name.len() as u64, 1)?;
         }
         Ok(())
     }

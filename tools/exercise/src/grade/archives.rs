@@ -27,8 +27,8 @@ pub(super) struct Download {
     pub(super) folder: TempDir,
     /// Why an upload is incomplete, by its name.
     pub(super) faults: BTreeMap<String, String>,
-    /// The uploads in which a folder `target` was skipped.
-    with_target: BTreeSet<String>,
+    /// The folders in which a folder `target` was skipped.
+    with_target: BTreeSet<PathBuf>,
 }
 
 /// Unpacks the submissions if they are a download, and not one student's archive.
@@ -100,9 +100,9 @@ pub(super) fn open(student: &mut Student<'_>, download: Option<&Download>) -> Re
         ..
     }) = download
     {
-        let mut tops = with_target.iter().map(|it| folder.path().join(it));
+        let mut places = with_target.iter().map(|it| folder.path().join(it));
         student.has_skipped_target =
-            tops.any(|top| student.entries.iter().any(|it| it.path.starts_with(&top)));
+            places.any(|place| student.entries.iter().any(|it| place.starts_with(&it.path)));
     }
     let archives: Vec<_> = student.entries.iter().flat_map(find).collect();
     if archives.is_empty() {

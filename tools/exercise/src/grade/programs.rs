@@ -24,6 +24,8 @@ use crate::progress;
 pub(super) struct Graded {
     pub(super) tasks: Vec<TaskScore>,
     pub(super) notes: Vec<String>,
+    /// Whether a better engine might have started with the student's folder `target`.
+    pub(super) may_need_target: bool,
 }
 
 impl Graded {
@@ -53,15 +55,28 @@ struct Way<'a> {
 }
 
 impl Way<'_> {
-    fn interpreter(&self) -> Option<String> {
+    /// The command, and the text of its script.
+    fn commands(&self) -> String {
         let is_script =
             |it: &&Answer<'_>| Path::new(&it.name).extension().is_some_and(|it| it == "sh");
         let script = self
             .answer
             .filter(is_script)
             .and_then(|it| it.text.as_deref().ok());
-        let commands = format!("{}\n{}", self.command, script.unwrap_or_default());
-        interpreter::version(&commands, &self.folder)
+        format!("{}\n{}", self.command, script.unwrap_or_default())
+    }
+
+    fn interpreter(&self) -> Option<String> {
+        interpreter::version(&self.commands(), &self.folder)
+    }
+
+    /// A script that starts no engine may lack any file. One that does may have fallen back on
+    /// another engine, if it names the folder `target` and has not built it.
+    fn may_need_target(&self, project: &Project<'_>, has_started: bool) -> bool {
+        let is_script = self
+            .answer
+            .is_some_and(|it| matches!(it.form, Form::Script));
+        is_script && !has_started || self.commands().contains("target") && !project.has_target()
     }
 }
 
@@ -174,6 +189,7 @@ impl Programs<'_> {
         student: &Student<'_>,
     ) -> Result<Option<Graded>, Failure> {
         let mut failed: Vec<(&Way<'_>, String)> = Vec::new();
+        let mut may_need_target = false;
         for way in ways {
             let same = failed
                 .iter()
@@ -185,14 +201,13 @@ impl Programs<'_> {
                     .with_command(&way.command)
                     .try_start(&way.folder)?,
             };
+            may_need_target |=
+                student.has_skipped_target && way.may_need_target(project, errors.is_none());
             let Some(errors) = errors else {
-                return self.score(project, way, ways, student).map(Some);
+                let mut graded = self.score(project, way, ways, student)?;
+                graded.may_need_target = may_need_target;
+                return Ok(Some(graded));
             };
-            // The next way may start an older engine.
-            let is_script = way.answer.is_some_and(|it| matches!(it.form, Form::Script));
-            if is_script && student.has_skipped_target && !student.has_engine_in_rust() {
-                return Err(Failure::Failed(stages::SKIPPED.to_owned()));
-            }
             // Tracebacks name files in the copy.
             let inside = format!("{}{}", way.folder.display(), path::MAIN_SEPARATOR);
             let errors = errors.replace(&inside, "");
@@ -210,7 +225,11 @@ impl Programs<'_> {
                 ..TaskScore::untried(stage, way.answer, state, Some(why.to_owned()))
             };
             let tasks = self.stages.iter().map(task).collect();
-            Some(Graded { tasks, notes })
+            Some(Graded {
+                tasks,
+                notes,
+                may_need_target,
+            })
         };
         for (way, errors) in &failed {
             if let Some(why) = self.lack_of_machine(way, errors, student)? {
@@ -256,7 +275,8 @@ impl Programs<'_> {
         student: &Student<'_>,
     ) -> Result<Option<String>, Failure> {
         let command = &way.command;
-        if let Some(line) = errors::missing_program(errors) {
+        let is_skipped = |line: &String| student.has_skipped_target && line.contains("target/");
+        if let Some(line) = errors::missing_program(errors).filter(|it| !is_skipped(it)) {
             return Ok(Some(format!(
                 "`{command}` needs a program that this machine lacks: {line}"
             )));
@@ -344,7 +364,11 @@ impl Programs<'_> {
                 way.command
             ));
         }
-        Ok(Graded { tasks, notes })
+        Ok(Graded {
+            tasks,
+            notes,
+            ..Graded::default()
+        })
     }
 }
 

@@ -87,6 +87,15 @@ impl<'a> Project<'a> {
         self.folder.path()
     }
 
+    /// Whether a folder `target` has a file.
+    pub(super) fn has_target(&self) -> bool {
+        let entries = WalkDir::new(self.root()).into_iter().flatten();
+        entries.filter(|it| it.file_type().is_file()).any(|file| {
+            let mut folders = file.path().iter().rev().take(file.depth()).skip(1);
+            folders.any(|it| it == "target")
+        })
+    }
+
     /// Where the copy of a submitted file is.
     fn place_of(&self, path: &Path) -> PathBuf {
         let place = self.entries.iter().find_map(|entry| {

@@ -22,8 +22,8 @@ use crate::text;
 pub(super) const LIMIT_FACTOR: u32 = 60;
 /// What remains in `results.json` if grading never gets to the end of a stage.
 const STOPPED: &str = "grading was stopped, or ran out of time, before this stage ended";
-pub(super) const SKIPPED: &str = "the engine may need the folder `target`, which is skipped in an \
-                                  archive. Ask for a script that builds it, or mark it by hand";
+const SKIPPED: &str = "the engine may need the folder `target`, which is skipped in an archive. \
+                       Ask for a script that builds it, or mark it by hand";
 
 /// The stages to grade.
 pub(crate) struct Stages<'a> {
@@ -131,13 +131,15 @@ impl<'a> Stages<'a> {
                 other => other?,
             };
             versions::improve(&mut best.tasks, graded.tasks);
+            best.may_need_target |= graded.may_need_target;
             let file = answer.filter(|_| all.len() > 1);
             let prefix = file.map_or(String::new(), |it| format!("{}: ", it.file.display()));
             best.notes
                 .extend(graded.notes.iter().map(|note| format!("{prefix}{note}")));
         }
         let is_zero = best.tasks.iter().all(|it| it.held == 0);
-        if is_zero && student.has_skipped_target && !student.has_engine_in_rust() {
+        best.may_need_target |= is_zero && student.has_skipped_target;
+        if best.may_need_target && !student.has_engine_in_rust() {
             let was_run = |it: &&mut TaskScore| matches!(it.state, State::Tried | State::Broken);
             for task in best.tasks.iter_mut().filter(was_run) {
                 task.doubt_failures(|_| Some(SKIPPED.to_owned()));
@@ -209,15 +211,17 @@ impl<'a> Stages<'a> {
             self.options,
             interim,
         )?;
-        let notes = Vec::new();
-        Ok(Graded { tasks, notes })
+        Ok(Graded {
+            tasks,
+            ..Graded::default()
+        })
     }
 
     fn untried(&self, answer: Option<&Answer<'_>>, state: State, why: Option<&str>) -> Graded {
         let task = |stage| TaskScore::untried(stage, answer, state, why.map(str::to_owned));
         Graded {
             tasks: self.asked.iter().map(task).collect(),
-            notes: Vec::new(),
+            ..Graded::default()
         }
     }
 }

@@ -268,22 +268,62 @@ fn a_program_that_may_need_a_skipped_folder_gets_no_zero() {
 }
 
 #[test]
+fn a_skipped_folder_matters_only_to_its_student_and_hides_no_error() {
+    let teacher = Teacher::of(&[]);
+    teacher.write(
+        "list.csv",
+        "Student,ID,Section,Raft (9)\nPoints Possible,,,20\nAnna,1,A,\nBen,2,A,\nCy,3,A,\nDora,4,A,\n",
+    );
+    let files = [
+        (
+            "class/Anna/run.sh",
+            "echo 'error: no semicolon' >&2; exit 1",
+        ),
+        ("class/Anna/target/engine", QUITS),
+        ("class/Ben/run.sh", "exit 1"),
+        ("class/Cy/run.sh", "absent-compiler"),
+        ("class/Cy/target/engine", QUITS),
+        ("class/Dora/run.sh", "target/engine"),
+        ("class/Dora/target/engine", QUITS),
+    ];
+    teacher.write("all.zip", zip(&files));
+    let says = [
+        "no semicolon",
+        "Anna: not graded in raft.1: the engine may need",
+        "Ben !",
+        "Cy: not graded in raft.1: `sh run.sh` needs a program",
+        "Dora: not graded in raft.1: the engine may need",
+    ];
+    let grader = teacher.command("all.zip", &["--class-list=list.csv"]);
+    teacher.expect(grader, 1, &says);
+}
+
+#[test]
 fn an_older_engine_does_not_stand_in_for_one_in_a_skipped_folder() {
     if needs::program("python3").is_none() {
         return;
     }
     let (teacher, older) = (Teacher::of(&[]), super::wrong());
-    let files = [
-        ("run.sh", "mkdir -p target; cd target && . ./engine"),
-        ("target/engine", QUITS),
-        ("raft.py", &older),
-    ];
-    teacher.write("class/anna.zip", zip(&files));
-    teacher.expect(
-        teacher.command("class", &[]),
-        1,
-        &["may need the folder `target`"],
-    );
+    for (script, code) in [
+        ("mkdir -p target; cd target && . ./engine", 1),
+        (
+            "[ -f target/engine ] && . target/engine; python3 raft.py",
+            1,
+        ),
+        // These do not need the folder, so their failures count.
+        ("mkdir -p target; cp *.py target; python3 target/raft.py", 0),
+        ("python3 raft.py", 0),
+    ] {
+        let files = [
+            ("run.sh", script),
+            ("target/engine", QUITS),
+            ("raft.py", &older),
+        ];
+        teacher.write("class/anna.zip", zip(&files));
+        let says = ["may need the folder `target`"];
+        let says = if code == 1 { &says[..] } else { &[] };
+        teacher.expect(teacher.command("class", &[]), code, says);
+    }
 }
 
 #[test]
