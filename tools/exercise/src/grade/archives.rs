@@ -188,7 +188,12 @@ fn unpack_one(
     });
     let link = faults.into_iter().next().map(|it| it.why);
     if fs::read_dir(&scratch).is_ok_and(|mut it| it.next().is_none()) {
-        return Err(Error::Refused(link.unwrap_or("it has no files".into())));
+        let why = if budget.with_target.is_empty() {
+            "it has no files"
+        } else {
+            "it has no files outside `target`, which is skipped"
+        };
+        return Err(Error::Refused(link.unwrap_or(why.into())));
     }
     let mut folder = beside(archive);
     let failed = |error| Error::Fatal(Failure::file("unpack", archive, &error));

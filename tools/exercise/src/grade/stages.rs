@@ -23,7 +23,7 @@ pub(super) const LIMIT_FACTOR: u32 = 60;
 /// What remains in `results.json` if grading never gets to the end of a stage.
 const STOPPED: &str = "grading was stopped, or ran out of time, before this stage ended";
 const SKIPPED: &str = "the engine may need the folder `target`, which is skipped in an archive. \
-                       Ask for a script that builds it, or mark it by hand";
+                       Have the script or --run build it, or mark it by hand";
 
 /// The stages to grade.
 pub(crate) struct Stages<'a> {
@@ -140,6 +140,10 @@ impl<'a> Stages<'a> {
         let is_zero = best.tasks.iter().all(|it| it.held == 0);
         best.may_need_target |= is_zero && student.has_skipped_target;
         if best.may_need_target && !student.has_engine_in_rust() {
+            // These stages keep their own reason, which may be only a symptom.
+            if best.tasks.iter().any(|it| it.state == State::NotGraded) {
+                best.notes.push(SKIPPED.to_owned());
+            }
             let was_run = |it: &&mut TaskScore| matches!(it.state, State::Tried | State::Broken);
             for task in best.tasks.iter_mut().filter(was_run) {
                 task.doubt_failures(|_| Some(SKIPPED.to_owned()));

@@ -299,6 +299,20 @@ fn a_skipped_folder_matters_only_to_its_student_and_hides_no_error() {
 }
 
 #[test]
+fn a_skipped_folder_is_named_if_the_teachers_command_needs_it_or_nothing_else_is_there() {
+    let teacher = Teacher::of(&[]);
+    let built = ("target/engine", QUITS);
+    teacher.write(
+        "class/anna.zip",
+        zip(&[("Main.java", "class Main {}"), built]),
+    );
+    teacher.write("class/ben.zip", zip(&[built]));
+    let says = ["anna: the engine may need", "no files outside `target`"];
+    let grader = teacher.command("class", &["--run=sh target/engine"]);
+    teacher.expect(grader, 1, &says);
+}
+
+#[test]
 fn an_older_engine_does_not_stand_in_for_one_in_a_skipped_folder() {
     if needs::program("python3").is_none() {
         return;
