@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File};
-use std::io;
 use std::path::{Path, PathBuf};
+use std::{io, mem};
 
 use tempfile::TempDir;
 use walkdir::{DirEntry, WalkDir};
@@ -151,11 +151,11 @@ pub(super) fn open(student: &mut Student<'_>, download: Option<&Download>) -> Re
             )),
             Err(Error::Fatal(failure)) => return Err(failure),
         };
+        student.has_skipped_target |= !mem::take(&mut budget.with_target).is_empty();
         student.notes.extend(note.clone());
         student.obstacles.extend(note.clone());
         student.unread = student.unread.take().or(note);
     }
-    student.has_skipped_target |= !budget.with_target.is_empty();
     student.unpacked = Some(place);
     Ok(())
 }
