@@ -328,7 +328,11 @@ fn marks(
             let score = score.filter(|_| !marks.contains_key(&row));
             let mark = match score.map_or(Mark::NotGraded, |it| mark(members, it, options)) {
                 Mark::Share(it, _) if list.old_mark(row).is_none() && is_at_risk(it) => {
-                    Mark::Withheld
+                    if members.iter().any(|it| it.group.is_some()) {
+                        Mark::Withheld
+                    } else {
+                        Mark::GroupUnknown
+                    }
                 }
                 mark => mark,
             };

@@ -171,9 +171,14 @@ fn on_canvas_a_pair_among_individuals_is_protected_too() {
     );
     teacher.write("groups.csv", "Anna,Ben\n");
     teacher.write("mail/Ben/run.sh", QUITS);
-    for more in [&[][..], &["--groups=groups.csv"], &["--add=mail"]] {
+    for (more, advice) in [
+        (&[][..], "--groups. If"),
+        (&["--groups=groups.csv"], "a partner's. Settle"),
+        (&["--add=mail"], "--groups. If"),
+    ] {
         let options = [&["--class-list=list.csv"], more].concat();
-        teacher.expect(teacher.command("a.zip", &options), 1, &["by hand: Anna 1"]);
+        let says = [advice, "by hand: Anna 1"];
+        teacher.expect(teacher.command("a.zip", &options), 1, &says);
         assert!(
             teacher
                 .read("upload.csv")

@@ -129,7 +129,7 @@ impl ClassList {
 
     pub(super) fn name_of_copy(&self) -> &'static str {
         let extension = self.path.extension().map(OsStr::to_ascii_lowercase);
-        let extension = extension.filter(|_| self.layout.platform != Platform::Canvas);
+        let extension = extension.filter(|_| !self.is_canvas());
         let is_alike = |it: &&str| Path::new(it).extension() == extension.as_deref();
         COPIES.into_iter().find(is_alike).unwrap_or(COPIES[0])
     }

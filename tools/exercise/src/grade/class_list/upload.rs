@@ -21,11 +21,16 @@ pub(crate) enum Mark {
     Ungrouped,
     /// Canvas could copy the mark over one that a partner keeps.
     Withheld,
+    /// The same, but `--groups` may show that this student is no partner of theirs.
+    GroupUnknown,
 }
 
 impl Mark {
     fn has_work(&self) -> bool {
-        matches!(self, Mark::Share(..) | Mark::NotGraded | Mark::Withheld)
+        matches!(
+            self,
+            Mark::Share(..) | Mark::NotGraded | Mark::Withheld | Mark::GroupUnknown
+        )
     }
 }
 
@@ -60,9 +65,10 @@ const PARTNER: &str =
     "no files of their own (in a group assignment, Canvas gives them the group's mark)";
 const UNGROUPED: &str = "in Moodle's default group, whose files do not say who wrote them. Ask, and \
                          enter the marks by hand";
-const WITHHELD: &str = "because Canvas could copy the new mark over a partner's. Give Canvas's export \
-                        of the groups to --groups. If you did, or there are no groups, settle these \
-                        marks by hand";
+const WITHHELD: &str =
+    "because Canvas could copy the new mark over a partner's. Settle these marks by hand";
+const NO_GROUP: &str = "because Canvas could copy the new mark over a partner's. Give Canvas's export \
+                        of all groups to --groups. If they are in no group, settle these marks by hand";
 const UNCLEAR: &str = "the word in the cell may be a mark or a status. Download the list in English, \
                        or look at the cell in Blackboard";
 
@@ -112,6 +118,7 @@ impl ClassList {
                 _ if is_in_doubt && is_submitted => (&mut left, IN_DOUBT),
                 Some((_, Mark::NotGraded)) => (&mut left, "not graded"),
                 Some((_, Mark::Withheld)) => (&mut left, WITHHELD),
+                Some((_, Mark::GroupUnknown)) => (&mut left, NO_GROUP),
                 Some((_, Mark::Share(..))) if unclear.contains(&at) => (&mut left, UNCLEAR),
                 Some((source, Mark::Share(share, summary)))
                     if *source != Source::Partner || !is_submitted =>
@@ -155,7 +162,7 @@ impl ClassList {
                 Some((Source::Platform, Mark::Draft)) => (&mut left, UNSUBMITTED),
                 Some((_, Mark::Ungrouped)) if is_submitted => (&mut left, UNGROUPED),
                 _ if is_submitted => (&mut left, "submitted, but their files were not found"),
-                _ if self.layout.platform == Platform::Canvas => (&mut unchanged, PARTNER),
+                _ if self.is_canvas() => (&mut unchanged, PARTNER),
                 _ if self.status(at) == Status::Unknown => (&mut unchanged, "no files"),
                 _ => (&mut unchanged, "not handed in"),
             };
@@ -199,7 +206,7 @@ impl ClassList {
         let (platform, all) = (self.layout.platform, self.students().count());
         let submitted = format!("{platform:?} shows {shown} of {all} students as submitted");
         // Canvas's list has no status.
-        if shown == 0 || platform == Platform::Canvas {
+        if shown == 0 || self.is_canvas() {
             let present = shown + others;
             format!("Of {all} students, {present} have work.")
         } else if others == 0 {
