@@ -55,28 +55,15 @@ struct Way<'a> {
 }
 
 impl Way<'_> {
-    /// The command, and the text of its script.
-    fn commands(&self) -> String {
+    fn interpreter(&self) -> Option<String> {
         let is_script =
             |it: &&Answer<'_>| Path::new(&it.name).extension().is_some_and(|it| it == "sh");
         let script = self
             .answer
             .filter(is_script)
             .and_then(|it| it.text.as_deref().ok());
-        format!("{}\n{}", self.command, script.unwrap_or_default())
-    }
-
-    fn interpreter(&self) -> Option<String> {
-        interpreter::version(&self.commands(), &self.folder)
-    }
-
-    /// A script that starts no engine may lack any file. One that does may have fallen back on
-    /// another engine, if it names the folder `target` and has not built it.
-    fn may_need_target(&self, project: &Project<'_>, has_started: bool) -> bool {
-        let is_script = self
-            .answer
-            .is_some_and(|it| matches!(it.form, Form::Script));
-        is_script && !has_started || self.commands().contains("target") && !project.has_target()
+        let commands = format!("{}\n{}", self.command, script.unwrap_or_default());
+        interpreter::version(&commands, &self.folder)
     }
 }
 
@@ -202,7 +189,7 @@ impl Programs<'_> {
                     .try_start(&way.folder)?,
             };
             may_need_target |=
-                student.has_skipped_target && way.may_need_target(project, errors.is_none());
+                student.has_skipped_target && self.may_need_target(way, project, errors.is_none());
             let Some(errors) = errors else {
                 let mut graded = self.score(project, way, ways, student)?;
                 graded.may_need_target = may_need_target;
@@ -265,6 +252,14 @@ impl Programs<'_> {
             let note = format!("the engine does not start: {line}");
             untried(way, State::Broken, errors, vec![note])
         }))
+    }
+
+    /// A script that starts no engine may lack any file. And unless a script or `--run` has built
+    /// a `target`, nothing shows whether it has fallen back on another engine.
+    fn may_need_target(&self, way: &Way<'_>, project: &Project<'_>, has_started: bool) -> bool {
+        let is_script = way.answer.is_some_and(|it| matches!(it.form, Form::Script));
+        let may_fall_back = is_script || self.options.run.is_some();
+        is_script && !has_started || may_fall_back && !project.has_target()
     }
 
     /// Returns what this machine lacks, if that may be why an engine does not start.

@@ -122,7 +122,7 @@ impl<'a> Stages<'a> {
             // The teacher's command may start code that the search does not know.
             all.push(Vec::new());
         }
-        let mut best = Graded::default();
+        let (mut best, mut may_need_target) = (Graded::default(), false);
         for (place, files) in all.iter().enumerate() {
             let answer = files.last().copied();
             let allowed = versions::check_limit(place).map_err(Failure::Failed);
@@ -131,16 +131,16 @@ impl<'a> Stages<'a> {
                 other => other?,
             };
             versions::improve(&mut best.tasks, graded.tasks);
-            best.may_need_target |= graded.may_need_target;
+            may_need_target |= graded.may_need_target;
             let file = answer.filter(|_| all.len() > 1);
             let prefix = file.map_or(String::new(), |it| format!("{}: ", it.file.display()));
             best.notes
                 .extend(graded.notes.iter().map(|note| format!("{prefix}{note}")));
         }
         let is_zero = best.tasks.iter().all(|it| it.held == 0);
-        best.may_need_target |= is_zero && student.has_skipped_target;
-        if best.may_need_target && !student.has_engine_in_rust() {
-            // These stages keep their own reason, which may be only a symptom.
+        may_need_target |= is_zero && student.has_skipped_target;
+        if may_need_target && !student.has_engine_in_rust() {
+            // A stage that is already open names another cause, so a note adds this one.
             if best.tasks.iter().any(|it| it.state == State::NotGraded) {
                 best.notes.push(SKIPPED.to_owned());
             }

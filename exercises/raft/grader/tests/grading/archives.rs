@@ -318,26 +318,41 @@ fn an_older_engine_does_not_stand_in_for_one_in_a_skipped_folder() {
         return;
     }
     let (teacher, older) = (Teacher::of(&[]), super::wrong());
-    for (script, code) in [
-        ("mkdir -p target; cd target && . ./engine", 1),
-        (
-            "[ -f target/engine ] && . target/engine; python3 raft.py",
-            1,
-        ),
+    let fallback = "[ -f target/engine ] && . target/engine; python3 raft.py";
+    let building = "mkdir -p target; cp *.py target; python3 target/raft.py";
+    for (file, options, code) in [
+        (("run.sh", "mkdir target; . target/engine"), &[][..], 1),
+        (("run.sh", fallback), &[], 1),
+        (("run.sh", "sh start"), &[], 1),
+        (("notes", ""), &["--run=sh start"], 1),
         // These do not need the folder, so their failures count.
-        ("mkdir -p target; cp *.py target; python3 target/raft.py", 0),
-        ("python3 raft.py", 0),
+        (("run.sh", building), &[], 0),
+        (("build", building), &["--run=sh build"], 0),
+        (("notes", ""), &[], 0),
     ] {
         let files = [
-            ("run.sh", script),
+            file,
+            ("start", fallback),
             ("target/engine", QUITS),
             ("raft.py", &older),
         ];
         teacher.write("class/anna.zip", zip(&files));
         let says = ["may need the folder `target`"];
         let says = if code == 1 { &says[..] } else { &[] };
-        teacher.expect(teacher.command("class", &[]), code, says);
+        teacher.expect(teacher.command("class", options), code, says);
     }
+}
+
+#[test]
+fn an_empty_archive_is_not_blamed_on_a_folder_in_another() {
+    let teacher = Teacher::of(&[]);
+    let files = [
+        ("a.zip", zip(&[(".git/HEAD", "")])),
+        ("target/engine", QUITS.into()),
+    ];
+    teacher.write("class/anna.zip", zip(&files));
+    let says = ["a.zip was not unpacked, because it has no files. Ask"];
+    teacher.expect(teacher.command("class", &[]), 1, &says);
 }
 
 #[test]
