@@ -54,6 +54,8 @@ pub(crate) struct Student<'a> {
     pub(super) unpacked: Option<TempDir>,
     /// Whether a folder `target` was skipped when the student's files were unpacked.
     pub(super) has_skipped_target: bool,
+    /// Whether a project of theirs has Cargo's `target`, which the copy that is graded may lack.
+    pub(super) has_cargo_output: bool,
     /// The versions of all answers, in the tasks' order. A starter is one only if there is no other.
     pub(super) versions: Vec<Version<'a>>,
     /// Files that were not graded, and decisions that the teacher should know about.

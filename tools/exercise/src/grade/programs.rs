@@ -65,6 +65,18 @@ impl Way<'_> {
         let commands = format!("{}\n{}", self.command, script.unwrap_or_default());
         interpreter::version(&commands, &self.folder)
     }
+
+    /// A script that starts no engine may lack any file. And unless a script or `--run` has built
+    /// a `target`, nothing shows whether it has fallen back on another engine.
+    fn may_need_target(&self, project: &Project<'_>, student: &Student<'_>, starts: bool) -> bool {
+        let is_left_out = student.has_skipped_target || starts && student.has_cargo_output;
+        is_left_out
+            && match self.answer.map(|it| &it.form) {
+                Some(Form::Source { .. }) => false,
+                Some(Form::Script) if !starts => true,
+                _ => !project.has_target(),
+            }
+    }
 }
 
 pub(super) struct Programs<'a> {
@@ -188,8 +200,7 @@ impl Programs<'_> {
                     .with_command(&way.command)
                     .try_start(&way.folder)?,
             };
-            may_need_target |=
-                student.has_skipped_target && self.may_need_target(way, project, errors.is_none());
+            may_need_target |= way.may_need_target(project, student, errors.is_none());
             let Some(errors) = errors else {
                 let mut graded = self.score(project, way, ways, student)?;
                 graded.may_need_target = may_need_target;
@@ -252,14 +263,6 @@ impl Programs<'_> {
             let note = format!("the engine does not start: {line}");
             untried(way, State::Broken, errors, vec![note])
         }))
-    }
-
-    /// A script that starts no engine may lack any file. And unless a script or `--run` has built
-    /// a `target`, nothing shows whether it has fallen back on another engine.
-    fn may_need_target(&self, way: &Way<'_>, project: &Project<'_>, has_started: bool) -> bool {
-        let is_script = way.answer.is_some_and(|it| matches!(it.form, Form::Script));
-        let may_fall_back = is_script || self.options.run.is_some();
-        is_script && !has_started || may_fall_back && !project.has_target()
     }
 
     /// Returns what this machine lacks, if that may be why an engine does not start.

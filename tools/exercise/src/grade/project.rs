@@ -10,6 +10,7 @@ use std::rc::Rc;
 use tempfile::TempDir;
 use walkdir::{DirEntry, WalkDir};
 
+use super::crate_search::{is_of_book, walk_without};
 use super::engines::{self, Form, SCRIPT};
 use super::handed_in::{self, Entry};
 use super::names;
@@ -35,6 +36,14 @@ pub(super) struct Project<'a> {
     entries: &'a [Entry],
     /// Whether the student has a library that differs from the grader's.
     pub(super) has_other_library: bool,
+}
+
+/// The repository's own `target` does not count, since running the grader makes one.
+pub(super) fn has_cargo_output(entry: &Entry) -> bool {
+    let mut folders = walk_without(entry, is_of_book).filter(|it| it.file_type().is_dir());
+    folders.any(|it| {
+        it.path().join("target/CACHEDIR.TAG").exists() && !it.path().join("chapters").is_dir()
+    })
 }
 
 impl<'a> Project<'a> {

@@ -22,8 +22,9 @@ use crate::text;
 pub(super) const LIMIT_FACTOR: u32 = 60;
 /// What remains in `results.json` if grading never gets to the end of a stage.
 const STOPPED: &str = "grading was stopped, or ran out of time, before this stage ended";
-const SKIPPED: &str = "the engine may need the folder `target`, which is skipped in an archive. \
-                       Have the script or --run build it, or mark it by hand";
+const SKIPPED: &str = "the engine may need the folder `target`, which is skipped. Have the \
+                       script or --run build it, or unpack this work, delete any \
+                       target/CACHEDIR.TAG, and grade it with --single and another --out";
 
 /// The stages to grade.
 pub(crate) struct Stages<'a> {

@@ -10,7 +10,7 @@ use std::path::Path;
 use super::class_list::ClassList;
 use super::handed_in::{Entry, Student, Submissions, entries};
 use super::names::{self, Platform, Sender};
-use super::{GradeOptions, archives, class_list, download, engines, groups, reuse};
+use super::{GradeOptions, archives, class_list, download, engines, groups, project, reuse};
 use crate::failure::Failure;
 
 /// Finds the students and their files, without looking for answers.
@@ -50,6 +50,7 @@ pub(super) fn find(
         reuse::check(&students, options)?;
     }
     for student in &mut students {
+        student.has_cargo_output = student.entries.iter().any(project::has_cargo_output);
         archives::open(student, download.as_ref())?;
     }
     let mut worksheet = Vec::new();

@@ -329,6 +329,7 @@ fn an_older_engine_does_not_stand_in_for_one_in_a_skipped_folder() {
         (("run.sh", building), &[], 0),
         (("build", building), &["--run=sh build"], 0),
         (("notes", ""), &[], 0),
+        (("notes", ""), &["--run=node raft.js"], 0),
     ] {
         let files = [
             file,
@@ -341,6 +342,28 @@ fn an_older_engine_does_not_stand_in_for_one_in_a_skipped_folder() {
         let says = if code == 1 { &says[..] } else { &[] };
         teacher.expect(teacher.command("class", options), code, says);
     }
+}
+
+#[test]
+fn an_older_engine_does_not_stand_in_for_cargos_output_in_a_folder() {
+    if needs::program("python3").is_none() {
+        return;
+    }
+    let teacher = Teacher::of(&[("cy/chapters/notes", "")]);
+    let fallback = "[ -f target/engine ] && . target/engine; python3 raft.py";
+    for (name, script) in [
+        ("anna", fallback),
+        ("ben", "mkdir target; cp *.py target; python3 raft.py"),
+        // Here it is the repository's own, as in a student's checkout.
+        ("cy", "python3 raft.py"),
+    ] {
+        teacher.write(&format!("class/{name}/run.sh"), script);
+        teacher.write(&format!("class/{name}/raft.py"), super::wrong());
+        teacher.write(&format!("class/{name}/target/CACHEDIR.TAG"), "");
+    }
+    teacher.write("class/anna/target/engine", QUITS);
+    let says = ["anna 2/8?", "may need the folder", "ben 2/8 2", "cy 2/8 2"];
+    teacher.expect(teacher.command("class", &[]), 1, &says);
 }
 
 #[test]
