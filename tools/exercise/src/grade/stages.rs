@@ -22,9 +22,8 @@ use crate::text;
 pub(super) const LIMIT_FACTOR: u32 = 60;
 /// What remains in `results.json` if grading never gets to the end of a stage.
 const STOPPED: &str = "grading was stopped, or ran out of time, before this stage ended";
-const SKIPPED: &str = "the engine may need the folder `target`, which is skipped. Have the \
-                       script or --run build it, or unpack this work, delete any \
-                       target/CACHEDIR.TAG, and grade it with --single and another --out";
+const SKIPPED: &str = "the engine may need the folder `target`, which is skipped. Have the script \
+                       or --run build it, or see \"Archives\" on the book's page \"Grading\"";
 
 /// The stages to grade.
 pub(crate) struct Stages<'a> {
